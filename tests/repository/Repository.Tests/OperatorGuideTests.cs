@@ -14,6 +14,8 @@ namespace Milena.Repository.Tests;
 [Trait("Set", "Full")]
 public sealed class OperatorGuideTests(ObjectServer store) : IClassFixture<ObjectServer>
 {
+    private const string Metrics = "127.0.0.1:9404";
+
     private static readonly Page Tiered = Page.Guide("operate/tiered-storage");
 
     [SkippableFact]
@@ -55,15 +57,17 @@ public sealed class OperatorGuideTests(ObjectServer store) : IClassFixture<Objec
     [SkippableFact]
     public void The_folder_tiered_storage_configuration_upgrade_and_security_examples_work()
     {
+        Clients.Require("curl", "apt-get install curl");
+        var metrics = $"127.0.0.1:{FreePorts.One()}";
         var folder = Directory.CreateTempSubdirectory("milena-tier-");
         try
         {
-            using var reader =
-                new ReaderOfGuide(Tiered.GetSingleBlock("bash", "file://").With("/tmp/", $"{folder.FullName}/"));
+            using var reader = new ReaderOfGuide(
+                Tiered.GetSingleBlock("bash", "file://").With("/tmp/", $"{folder.FullName}/").With(Metrics, metrics));
             reader.Run(Tiered.GetSingleBlock("bash", "milena topic create"));
-            reader.Run(Page.Guide("operate/configuration").GetSingleBlock("bash", "milena config set group"));
-            Assert.Matches(@"session\.timeout\.ms\s+50000", reader.Run("milena config describe group readers"));
-            reader.Run(Page.Guide("operate/upgrade").GetSingleBlock("bash", "milena cluster upgrade"));
+            reader.RunUntil(Tiered.GetSingleBlock("bash", "curl").With(Metrics, metrics), "(?s)remotecopy.*offline 0");
+            ChangeSettings(reader);
+            RaiseAndLowerFeatureLevels(reader);
             reader.Run(Page.Guide("operate/security").GetSingleBlock("bash", "secure init"));
             Assert.Contains("node-3.pem", reader.Run("ls secured"), StringComparison.Ordinal);
         }
@@ -74,7 +78,7 @@ public sealed class OperatorGuideTests(ObjectServer store) : IClassFixture<Objec
     }
 
     [SkippableFact]
-    public void The_ACL_quota_and_role_examples_work()
+    public void The_user_ACL_quota_and_role_examples_work()
     {
         var page = Page.Guide("operate/acls");
         // The test's node has no authentication, so its administrator is the anonymous user.
@@ -82,7 +86,11 @@ public sealed class OperatorGuideTests(ObjectServer store) : IClassFixture<Objec
             .With("User:admin", "User:ANONYMOUS")
             .Lines.Select(line => $"--set '{line.Command}'");
         using var reader = new ReaderOfGuide(new CodeBlock("bash", $"milena start {string.Join(' ', settings)}"));
-        reader.Run("touch client.properties");
+        reader.Run("touch client.properties; echo wonderland > alice.password");
+        var authentication = Page.Guide("operate/authentication");
+        reader.Run(authentication.GetSingleBlock("bash", "milena user set"));
+        reader.RunUntil(authentication.GetSingleBlock("bash", "milena user list"), "alice");
+
         reader.Run(page.GetSingleBlock("bash", "milena acl allow"));
         reader.RunUntil(page.GetSingleBlock("bash", "milena acl list"), "User:alice");
         reader.RunUntil(page.GetSingleBlock("bash", "milena acl why"), "User:alice");
@@ -94,7 +102,7 @@ public sealed class OperatorGuideTests(ObjectServer store) : IClassFixture<Objec
     }
 
     [SkippableFact]
-    public void The_dynamic_listener_balancer_and_partition_size_examples_work()
+    public void The_listener_balancer_storage_and_monitoring_examples_work()
     {
         Clients.Require("curl", "apt-get install curl");
         var metrics = $"127.0.0.1:{FreePorts.One()}";
@@ -109,9 +117,16 @@ public sealed class OperatorGuideTests(ObjectServer store) : IClassFixture<Objec
 
         reader.Run("milena topic create invoices; milena topic create payments");
         reader.Run("seq 1000 | milena produce invoices; seq 10 | milena produce payments");
-        var sizes = reader.Run(
-            Page.Guide("operate/storage").GetSingleBlock("bash", "kafka_log_log_size").With("127.0.0.1:9404", metrics));
+        var storage = Page.Guide("operate/storage");
+        var sizes = reader.Run(storage.GetSingleBlock("bash", "kafka_log_log_size").With(Metrics, metrics));
         Assert.Contains("topic=\"invoices\"", sizes.TrimEnd().Split('\n')[^1], StringComparison.Ordinal);
+        reader.RunUntil(storage.GetSingleBlock("bash", "--by-size"), "(?s)invoices.* ok .*payments.* ok ");
+        reader.RunUntil(
+            storage.GetSingleBlock("bash", "directories").WithEverywhere("/var/lib/milena", reader.Node.Data), " ok ");
+
+        var monitoring = Page.Guide("operate/monitoring");
+        reader.Run(monitoring.GetSingleBlock("bash", "client-metrics"));
+        reader.Run(monitoring.GetSingleBlock("bash", "loggers"));
     }
 
     [SkippableFact]
@@ -131,9 +146,12 @@ public sealed class OperatorGuideTests(ObjectServer store) : IClassFixture<Objec
         reader.Run(page.GetSingleBlock("bash", "--dry-run").With("other:9092", other.Node.Address));
         reader.Run(page.GetSingleBlock("bash", "other:9092\n").With("other:9092", other.Node.Address));
 
+        var records = Page.Guide("operate/records");
+        other.RunUntil(records.GetSingleBlock("bash", "milena consume"), "alice");
+
         // The record's timestamp is the current time, which may precede the guide's date, so use an earlier date.
         Assert.All(
-            Page.Guide("operate/records").GetSingleBlock("sql", "total").With("2026-12-24", "2020-12-24").Lines,
+            records.GetSingleBlock("sql", "total").With("2026-12-24", "2020-12-24").Lines,
             condition =>
                 Assert.Equal(
                     $"{Invoice}\n",
@@ -156,5 +174,22 @@ public sealed class OperatorGuideTests(ObjectServer store) : IClassFixture<Objec
         source.Run(new CodeBlock("bash", string.Join('\n', steps))
             .With("/backups/", "").With("kafka:9092", source.Node.Address).With("milena:9092", target.Node.Address));
         Assert.Equal(("alice", "2 apples"), ConfluentClient.ReadFirst(target.Node.Address, "orders"));
+    }
+
+    private static void ChangeSettings(ReaderOfGuide reader)
+    {
+        var page = Page.Guide("operate/configuration");
+        reader.RunUntil(page.GetSingleBlock("bash", "milena start"), "Unknown setting", exitCode: 2);
+        reader.Run(page.GetSingleBlock("bash", "milena config set group"));
+        reader.RunUntil(page.GetSingleBlock("bash", "milena config describe"), @"session\.timeout\.ms\s+50000");
+    }
+
+    private static void RaiseAndLowerFeatureLevels(ReaderOfGuide reader)
+    {
+        var page = Page.Guide("operate/upgrade");
+        reader.Run(page.GetSingleBlock("bash", "transaction.version"));
+        reader.RunUntil(page.GetSingleBlock("bash", "milena cluster features"), @"milena\.version");
+        reader.Run("milena topic create accounts --set milena.key.index=true --set milena.key.partitioner=crc32");
+        reader.RunUntil(page.GetSingleBlock("bash", "--downgrade"), "the topic accounts", exitCode: 1);
     }
 }

@@ -60,7 +60,7 @@ internal static partial class OutputMask
     [GeneratedRegex("""
           \d{4}-\d\d-\d\d ([ T]\d\d:\d\d(:\d\d(\.\d+)?)?Z?)?             # a date or time
         | \b\d{8}-\d{6}\b                                                # a time in a name
-        | \b\d+(\.\d+)?[ ](ms|s|B|KiB|MiB|GiB)\b                         # a duration or size
+        | \b\d+(\.\d+)?[ ](ms|s|B|[KMGT]iB)\b                            # a duration or size
         | \b[0-9a-f]{8}(-[0-9a-f]{4}){3}-[0-9a-f]{12}\b                  # a UUID
         | (?<=\b(cluster|id)[ ])[\w-]{22}(?![\w-])                       # an id in Kafka's notation
         | (?<=\bC[ST]AS_\w+_)\d+\b                                       # the number of a query

@@ -8,6 +8,7 @@ public sealed class OutputMaskTests
     [InlineData("in orders.set-aside-20261231-195024.", "in orders.set-aside-20270101-000001.")]
     [InlineData("for 5 s.", "for 12.5 s.")]
     [InlineData("size  980 B", "size  1.5 KiB")]
+    [InlineData("free  43.2 GiB", "free  1.8 TiB")]
     [InlineData("e73bc321-da53-6b1f-17a9-0137b4a059ae", "7286d89a-eda3-8865-3ccc-cb9d9f243447")]
     [InlineData("cluster     WX1HcfXcOrnmq4OfIeVrHQ", "cluster  -_1HcfXcOrnmq4OfIeVr_-")]
     [InlineData("ID CSAS_HEAVY_CRATES_1", "ID CSAS_HEAVY_CRATES_17")]
