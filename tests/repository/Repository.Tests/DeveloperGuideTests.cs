@@ -100,7 +100,7 @@ public sealed class DeveloperGuideTests(SharedReader shared)
     {
         Clients.Require("curl", "apt-get install curl");
         Clients.Require("jq", "apt-get install jq");
-        var page = Page.Guide("develop/event-store-access");
+        var page = Page.Guide("develop/event-store");
         var reader = shared.Reader;
         Assert.EndsWith(
             "{\"amount\":-30}\n{\"amount\":5}\n",
