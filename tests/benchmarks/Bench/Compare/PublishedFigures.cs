@@ -25,7 +25,7 @@ public sealed class PublishedFigures(
         ("produce batches of 500 KB", "produce-500k", Units.Throughput),
         ("fetch 32 KiB", "fetch-32k", Units.Throughput),
         ("fetch 1 MiB, MB/s", "fetch-1m", Units.Throughput),
-        ("the same, CPU µs", "fetch-1m", Units.CpuPerRequest),
+        ("CPU µs for a fetch", "fetch-1m", Units.CpuPerRequest),
         ("fetch 1 MiB for the first time", "fetch-1m-first", Units.Throughput),
         ("fetch 1 MiB over TLS", "fetch-tls", Units.Throughput),
         ("commits of 200 groups", "commits", Units.RequestRate),
@@ -156,13 +156,15 @@ public sealed class PublishedFigures(
     private void FillDurableWrites(MarkdownTables page, string row)
     {
         const string section = "Durable acknowledgements";
-        page.SetCells(section, NodesLabel, 1, FormatPair(row, Units.RequestRate));
-        page.SetCells(section, NodesLabel, 4, FormatPair(row, Units.P99, " ms"));
+        var rateLabel = $"requests/s, {NodesLabel}";
+        var latencyLabel = $"p99, {NodesLabel}";
+        page.SetCells(section, rateLabel, 1, FormatPair(row, Units.RequestRate));
+        page.SetCells(section, latencyLabel, 1, FormatPair(row, Units.P99, " ms"));
         if (IsOneNode)
         {
             var floorP99 = $"{FormatMedian(row, Units.P99, SystemNames.Floor)} ms";
-            page.SetCells(section, NodesLabel, 3, FormatMedian(row, Units.RequestRate, SystemNames.Floor));
-            page.SetCells(section, NodesLabel, 6, floorP99, FormatRatio(row, Units.P99, SystemNames.Floor));
+            page.SetCells(section, rateLabel, 3, FormatMedian(row, Units.RequestRate, SystemNames.Floor));
+            page.SetCells(section, latencyLabel, 3, floorP99, FormatRatio(row, Units.P99, SystemNames.Floor));
         }
     }
 
@@ -191,8 +193,9 @@ public sealed class PublishedFigures(
 
     private void FillStreams(MarkdownTables page, StreamsRow row)
     {
-        var speed = FormatRatio(row.Name, Units.RecordRate);
-        page.SetCells("Streams", $"`{row.Topology}`", 3, speed, FormatRatio(row.Name, Units.Memory));
+        var label = $"`{row.Topology}`";
+        page.SetCells("Streams", label, 3, FormatRatio(row.Name, Units.RecordRate));
+        page.SetCells("Memory of Streams", label, 1, FormatRatio(row.Name, Units.Memory));
     }
 
     /// <returns>Milena's cell, and Kafka's.</returns>

@@ -60,8 +60,10 @@ public sealed class PublishedFiguresTests : IDisposable
         var changed = FindChangedLines(Manual);
         Assert.Contains("| fetch 1 MiB, MB/s | 999 | 111 | 888 | 8.0 | 20 | 60 | 3.0 |", changed);
         Assert.Contains("| commits of 200 groups, requests/s | | 111 | 888 | 8.0 | 20 | 60 | 3.0 |", changed);
-        Assert.Contains("| one | 888 | 111 | 999 | 888 ms | 111 ms | 999 ms | 0.89 |", changed);
-        Assert.Contains("| three | 60 | 20 | | 60 ms | 20 ms | | |", changed);
+        Assert.Contains("| requests/s, one node | 888 | 111 | 999 |", changed);
+        Assert.Contains("| p99, one node | 888 ms | 111 ms | 999 ms | 0.89 |", changed);
+        Assert.Contains("| requests/s, three nodes and replicas | 60 | 20 | |", changed);
+        Assert.Contains("| p99, three nodes and replicas | 60 ms | 20 ms | | |", changed);
         Assert.Contains("| consume over Akka remoting | 111 | 888 | 8.0 |", changed);
         Assert.Contains("| three | 48 cores, Abacus | 9.9.9 | medians of 3 rounds of 3 s, each system warm |", changed);
     }
@@ -77,7 +79,7 @@ public sealed class PublishedFiguresTests : IDisposable
         Assert.Contains("| fetches of 32 KiB, MB/s | 888 | 111 |", FindChangedLines(Readme));
         Assert.Contains("| fetches of 1 MiB, MB/s | 777 | 777 |", FindChangedLines(Readme));
         Assert.Equal(
-            ["the same over TLS", "fetch 1 MiB, MB/s", "the same, CPU µs for each", "fetch 1 MiB over TLS, MB/s"],
+            ["the same over TLS", "fetch 1 MiB, MB/s", "fetch 1 MiB over TLS, MB/s", "CPU µs for a fetch of 1 MiB"],
             FindChangedLines(Manual).Where(line => line.Contains("777"))
                 .Select(line => line.Split('|', StringSplitOptions.TrimEntries)[1]));
     }
