@@ -66,6 +66,13 @@ class KafkaLibsTests(unittest.TestCase):
         self.served.unlink()
         self.assertEqual(folder, self.provide_jars().stdout.strip())
 
+    def test_a_jar_that_changed_after_its_download_fails(self):
+        write_file(self.served, b'jar')
+        Path(self.provide_jars().stdout.strip(), self.JAR).write_bytes(b'another jar')
+        result = self.provide_jars()
+        self.assertIn('has changed since its download', result.stderr)
+        self.assertEqual((1, ''), (result.returncode, result.stdout))
+
     def test_a_missing_or_changed_jar_fails(self):
         self.assert_fails(self.provide_jars(), '404')
         write_file(self.served, b'another jar')
@@ -81,13 +88,15 @@ class KafkaLibsTests(unittest.TestCase):
         write_file(self.served, build_jar(entries | {'windows.dll': 'c'}))
         with zipfile.ZipFile(Path(self.provide_jars().stdout.strip(), self.JAR)) as jar:
             self.assertEqual(list(entries), jar.namelist())
+        self.assertEqual(0, self.provide_jars().returncode)
 
     def test_the_variable_comes_first_and_the_offline_copy_second(self):
         offline = self.folder / 'shared/peers/kafka/libs'
         given = self.folder / 'given'
         write_file(offline / self.JAR, b'')
         self.assertEqual(f'{offline}\n', self.provide_jars().stdout)
-        self.assert_fails(self.provide_jars(str(given)), 'has no kafka-clients jar')
+        write_file(given / 'kafka-clients-0.8.jar', b'')
+        self.assert_fails(self.provide_jars(str(given)), f'has no {self.JAR}')
         write_file(given / self.JAR, b'')
         self.assertEqual(f'{given}\n', self.provide_jars(str(given)).stdout)
 
