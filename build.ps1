@@ -129,6 +129,8 @@ function Release {
 # Projects lie at several depths.
 function RemoveBuilt([string] $Folder) {
     foreach ($path in [IO.Directory]::GetDirectories([IO.Path]::Combine($PSScriptRoot, $Folder))) {
+        # A link may lead out of the repository.
+        if ([IO.DirectoryInfo]::new($path).LinkTarget) { continue }
         $name = [IO.Path]::GetFileName($path)
         $below = [IO.Path]::Combine($Folder, $name)
         if ($name -cin 'bin', 'obj') { Remove $below } else { RemoveBuilt $below }

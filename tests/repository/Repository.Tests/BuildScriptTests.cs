@@ -113,8 +113,13 @@ public sealed class BuildScriptTests
     {
         using var copy = new ScriptCopy();
         string[] built = ["src/A/bin/Release/a.dll", "src/A/obj/a.json", "tests/A.Tests/bin/a.dll", "out/milena/a.dll"];
-        string[] userFiles = ["src/A/A.cs", "tests/A.Tests/bin.cs", "data/00000000000000000000.log"];
+        string[] userFiles = ["src/A/A.cs", "tests/A.Tests/bin.cs", "data/00000000000000000000.log", "other/bin/tool"];
         Array.ForEach([.. built, .. userFiles], copy.AddFile);
+        // Windows permits links only to administrators.
+        if (!OperatingSystem.IsWindows())
+        {
+            copy.AddLink("src/linked", "other");
+        }
 
         var harmless =
             await BuildScript.RunEachAsync(["clean -DryRun", "clean -Dry:true", "clean --only-some"], copy.Script);

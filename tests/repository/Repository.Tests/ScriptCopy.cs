@@ -22,6 +22,8 @@ internal sealed class ScriptCopy : IDisposable
         File.WriteAllText(PathOf(path), text);
     }
 
+    public void AddLink(string path, string folder) => Directory.CreateSymbolicLink(PathOf(path), PathOf(folder));
+
     public bool Has(string path) => File.Exists(PathOf(path));
 
     public void Dispose() => _folder.Delete(recursive: true);
