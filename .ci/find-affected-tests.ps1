@@ -8,10 +8,16 @@ $root = Split-Path $PSScriptRoot
 
 function Invoke-Git { git -C $root -c core.quotePath=false @args }
 
+# The local main comes last: on that branch, it would hide the commits that are not pushed.
+function Find-Base {
+    $remoteBranches = @(Invoke-Git branch --remotes --list '--format=%(refname:short)' '*/main')
+    if ('origin/main' -in $remoteBranches) { return 'origin/main' }
+    if ($remoteBranches) { return $remoteBranches[0] }
+    'main'
+}
+
 function Get-ChangedFiles {
-    if (-not $Base) {
-        $Base = (Invoke-Git branch --remotes --list origin/main) ? 'origin/main' : 'main'
-    }
+    if (-not $Base) { $Base = Find-Base }
 
     Invoke-Git diff --name-only --no-renames --merge-base $Base
     Invoke-Git ls-files --others --exclude-standard
