@@ -15,7 +15,8 @@ permissions:
 jobs:
   run:
     runs-on: ubuntu-24.04
-    timeout-minutes: 90
+    # Longer than the build and the hang timeout of .ci/testrun/runner.py together, so that a hanging test is named.
+    timeout-minutes: 150
     # The tests use Debian 12's servers, mounts and network namespaces.
     container:
       image: buildpack-deps:bookworm
@@ -39,7 +40,7 @@ jobs:
         env:
           PART: ${{ inputs.nightly-part }}
           PROFILE: ${{ inputs.nightly-part && 'nightly' || 'full' }}
-      - if: failure()
+      - if: failure() || cancelled()
         uses: actions/upload-artifact@v4
         with:
           name: results-${{ inputs.nightly-part || 'full' }}

@@ -32,4 +32,4 @@ jobs:
       - shell: pwsh
         run: |
           Remove-Item Env:CI
-          ./build.ps1 test
+          ./build.ps1 test --blame-hang-timeout 10m --blame-hang-dump-type none

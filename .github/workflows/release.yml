@@ -29,7 +29,9 @@ jobs:
         run: test "$GITHUB_REF_NAME" = "v$(dotnet msbuild src/Node -getProperty:Version)"
       - run: sudo apt-get update && sudo apt-get install -y rpm zip
       - run: deploy/packaging/release.sh
-      - run: RELEASE_FOLDER=$PWD/out/release dotnet test tests/repository/Repository.Tests -c Release --filter ReleaseTests
+      - run: >
+          RELEASE_FOLDER=$PWD/out/release dotnet test tests/repository/Repository.Tests -c Release --filter ReleaseTests
+          -- RunConfiguration.TreatNoTestsAsError=true
       - run: gh release create "$GITHUB_REF_NAME" --draft --verify-tag --notes 'See CHANGELOG.md.' out/release/*
         env:
           GH_TOKEN: ${{ github.token }}
