@@ -105,6 +105,9 @@ public sealed record SqlOptions
     /// <summary>The id of the newest fork after which the queries of <see cref="QueriesFile"/> may continue.</summary>
     internal long AcceptedForkId { get; init; }
 
+    /// <summary>The log ids of restored topics with which those queries may continue.</summary>
+    internal IReadOnlyList<string> AcceptedLogIds { get; init; } = [];
+
     /// <summary>
     /// The directory that keeps the state of queries while the server is stopped (<c>ksql.streams.state.dir</c>); null
     /// for none.
@@ -263,6 +266,8 @@ public sealed record SqlOptions
             AdvertisedAddress = ReadUrl("ksql.advertised.listener"),
             QueriesFile = ReadQueriesFilePath(),
             AcceptedForkId = ReadPositiveNumber(KnownSettings.AcceptedFork) ?? 0,
+            AcceptedLogIds = settings.GetValueOrDefault(KnownSettings.AcceptedTopics)
+                ?.Split(',', StringSplitOptions.TrimEntries) ?? [],
             StateDirectory = settings.GetValueOrDefault("ksql.streams.state.dir"),
             ExtensionFolder = settings.GetValueOrDefault("ksql.extension.dir"),
             HasExtensions = !"false".Equals(

@@ -1,30 +1,24 @@
 using System.Collections.Concurrent;
-using System.Text;
 using Microsoft.Extensions.Logging;
 using Milena.Model;
 using Milena.Sql.Server.Running;
-using Milena.Streams;
 
 namespace Milena.Sql.Server.Recovery;
 
 /// <summary>Notices recreated topics for one query of a file, which commits their ids with its offsets.</summary>
 internal sealed partial class FileQueryTopics(SqlOptions options, ILogger logger)
 {
-    private const string EntryPrefix = "logs=";
-
-    private readonly ConcurrentDictionary<string, Guid> _logIds = new();
+    private readonly ConcurrentDictionary<string, LogVersion> _versions = new();
 
     /// <summary>The entry of an offset's metadata with the latest checked ids; null if there are none.</summary>
-    public string? FormatCommitEntry() => _logIds.IsEmpty
-        ? null
-        : EntryPrefix + string.Join(',', _logIds.Select(log => FormatKey(log.Key) + Uuid.ToText(log.Value)));
+    public string? FormatCommitEntry() => _versions.IsEmpty ? null : CommittedLogs.Format(_versions);
 
     /// <returns>Null if all watched topics continue those that the earlier calls saw.</returns>
     public SqlException? FindRecreationError(StateCheck check)
     {
         foreach (var log in ListWatchedLogs(check))
         {
-            if (_logIds.TryGetValue(log.Name, out var knownId) && !log.History.Continues(knownId))
+            if (_versions.TryGetValue(log.Name, out var known) && !log.History.Continues(known.LogId))
             {
                 return CreateStopError(check, log);
             }
@@ -33,7 +27,7 @@ internal sealed partial class FileQueryTopics(SqlOptions options, ILogger logger
         // A mirrored topic may get its log id late, and only that id survives a restore.
         foreach (var log in ListLogs(check))
         {
-            _logIds[log.Name] = log.History.LogId;
+            _versions[log.Name] = log.History.Version;
         }
 
         return null;
@@ -41,7 +35,7 @@ internal sealed partial class FileQueryTopics(SqlOptions options, ILogger logger
 
     /// <summary>Looks for topics that were created again while the query did not run.</summary>
     /// <remarks>Offsets of release 0.4.0 name no ids, so there a recreated topic looks like an unused one.</remarks>
-    /// <exception cref="SqlException">The ids in the offsets prove it.</exception>
+    /// <exception cref="SqlException">The ids in the offsets show it, and nothing points to a restore.</exception>
     public async Task CheckUnusedTopicsAsync(StateCheck check, CancellationToken cancellation)
     {
         if (!check.HasOffsets)
@@ -49,17 +43,26 @@ internal sealed partial class FileQueryTopics(SqlOptions options, ILogger logger
             return;
         }
 
-        var areCopies = await AreTopicsCopiesAsync(check, cancellation);
+        // Each commit is judged by itself, because an idle partition keeps the metadata from before a restore.
+        var commits = check.Offsets.Select(offset => CommittedLogs.Parse(offset.Metadata)).ToList();
         foreach (var log in ListWatchedLogs(check))
         {
-            var hasOtherId = HasOtherId(check, log);
-            if (hasOtherId && !areCopies)
+            var earlierCommits = commits.FindAll(commit => commit.HasOtherId(log));
+            var isSameLog = earlierCommits.Count == 0 && commits.Exists(commit => commit.Names(log));
+            if (isSameLog || options.AcceptedLogIds.Contains(Uuid.ToText(log.History.LogId)))
             {
-                throw CreateStopError(check, log);
+                continue;
             }
 
-            var isSameLog = !hasOtherId && ListCommittedIds(check, log.Name).Any();
-            if (!isSameLog && !await check.HasUsedAsync(log, cancellation))
+            var isUsed = await check.HasUsedAsync(log, cancellation);
+            var isRestored = earlierCommits.TrueForAll(
+                commit => AreAllTopicsCopies(check, commit) || (isUsed && HasForkedSince(check, commit)));
+            if (!isRestored)
+            {
+                throw isUsed ? CreateAcceptanceError(check, log) : CreateStopError(check, log);
+            }
+
+            if (!isUsed)
             {
                 MayBeRecreated(logger, check.Query.Id, log.Name, FileQueryRecovery.DescribeReset(check.Query, options));
             }
@@ -67,48 +70,15 @@ internal sealed partial class FileQueryTopics(SqlOptions options, ILogger logger
     }
 
     /// <summary>
-    /// A copy with new offsets keeps their metadata, but no topic's log id. It differs from recreated topics in that its
-    /// inputs still have offsets.
+    /// A copy with new offsets keeps their metadata, but no topic's log id. It differs from recreated topics in that
+    /// its inputs still have offsets.
     /// </summary>
-    private static async Task<bool> AreTopicsCopiesAsync(StateCheck check, CancellationToken cancellation)
-    {
-        if (!ListLogs(check).All(log => HasOtherId(check, log)))
-        {
-            return false;
-        }
+    private static bool AreAllTopicsCopies(StateCheck check, CommittedLogs commit) =>
+        ListLogs(check).All(commit.HasOtherId) && check.Inputs.Any(check.HasOffsetsIn);
 
-        foreach (var input in check.Inputs)
-        {
-            if (await check.HasUsedAsync(input, cancellation))
-            {
-                return true;
-            }
-        }
-
-        return false;
-    }
-
-    private static bool HasOtherId(StateCheck check, MarkedLog log) =>
-        !ListCommittedIds(check, log.Name).All(log.History.Continues);
-
-    /// <summary>A hash stands for the topic's name, because the metadata of an offset is small.</summary>
-    private static string FormatKey(string topic) =>
-        $"{unchecked((ulong)Murmur3.Hash(Encoding.UTF8.GetBytes(topic))):x}:";
-
-    private static IEnumerable<Guid> ListCommittedIds(StateCheck check, string topic)
-    {
-        var key = FormatKey(topic);
-        var items = check.Offsets.SelectMany(offset => offset.Metadata.Split(' '))
-            .Where(entry => entry.StartsWith(EntryPrefix, StringComparison.Ordinal))
-            .SelectMany(entry => entry[EntryPrefix.Length..].Split(','));
-        foreach (var item in items)
-        {
-            if (item.StartsWith(key, StringComparison.Ordinal) && Uuid.TryParse(item.AsSpan(key.Length), out var id))
-            {
-                yield return id;
-            }
-        }
-    }
+    /// <summary>A restore forks the topics that keep their offsets, and gives the others new log ids.</summary>
+    private static bool HasForkedSince(StateCheck check, CommittedLogs commit) =>
+        ListLogs(check).Any(log => log.History.Version.ForkId > commit.ForkId);
 
     private static IEnumerable<MarkedLog> ListLogs(StateCheck check) =>
         check.Query.IsCumulative ? check.Inputs.Append(check.Sink).OfType<MarkedLog>() : [];
@@ -118,6 +88,11 @@ internal sealed partial class FileQueryTopics(SqlOptions options, ILogger logger
 
     private SqlException CreateStopError(StateCheck check, MarkedLog log) =>
         FileQueryRecovery.CreateStopError(check.Query, new($"the topic {log.Name} was created again"), options);
+
+    /// <summary>A topic that was restored alone looks like one that was created again, and then written to.</summary>
+    private SqlException CreateAcceptanceError(StateCheck check, MarkedLog log) =>
+        new($"{CreateStopError(check, log).Message} If that topic was restored and lacks no records, add "
+            + $"{Uuid.ToText(log.History.LogId)} to {KnownSettings.AcceptedTopics} instead, and restart the servers.");
 
     [LoggerMessage(
         Level = LogLevel.Warning,

@@ -127,7 +127,9 @@ internal sealed class StateCheck(
 
     /// <summary>Whether the query has offsets in an input, or its sink has records.</summary>
     public async Task<bool> HasUsedAsync(MarkedLog log, CancellationToken cancellation) =>
-        query.Reads(log.Name) ? log.Partitions.Any(committed.ContainsKey) : await HasRecordsAsync([log], cancellation);
+        query.Reads(log.Name) ? HasOffsetsIn(log) : await HasRecordsAsync([log], cancellation);
+
+    public bool HasOffsetsIn(MarkedLog input) => input.Partitions.Any(committed.ContainsKey);
 
     private IEnumerable<MarkedLog> FindLogs(IEnumerable<string> topics) =>
         topics.Where(logs.ContainsKey).Select(topic => logs[topic]);

@@ -10,6 +10,7 @@ internal static class KnownSettings
     public const string ColumnCache = "ksql.query.pull.cache.max.bytes";
     public const string StateMemory = "ksql.state.memory.bytes";
     public const string AcceptedFork = "ksql.queries.file.accepted.fork";
+    public const string AcceptedTopics = "ksql.queries.file.accepted.topics";
 
     private static readonly string[] Prefixes = ["ksql.", "consumer.", "producer.", "topic."];
 
@@ -97,6 +98,7 @@ internal static class KnownSettings
         DenyList,
         "ksql.queries.file",
         AcceptedFork,
+        AcceptedTopics,
         "ksql.query.retry.backoff.initial.ms",
         "ksql.query.retry.backoff.max.ms",
         "ksql.server.command.response.timeout.ms",
