@@ -9,6 +9,7 @@ internal sealed class Commit(SessionTransaction transaction)
     private readonly TransactionHost _host = transaction.Host;
     private readonly CommitRecords _records = new(transaction);
     private readonly ConflictCheck _conflicts = new(transaction);
+    private bool _mayBePartial;
 
     /// <summary>Commits, and waits until queries see the rows.</summary>
     /// <exception cref="SqlException">
@@ -28,6 +29,10 @@ internal sealed class Commit(SessionTransaction transaction)
             await _records.LocateKeysAsync(cancellation);
             await SendWithAcceptedTimestampsAsync(cancellation);
         }
+        catch (ClientException e) when (_mayBePartial)
+        {
+            throw CreatePartialCommitError(e);
+        }
         catch (ClientException e) when (IsTemporary(e))
         {
             throw new SqlException($"The transaction is rolled back, and can be run again: {e.Message}", e)
@@ -43,6 +48,12 @@ internal sealed class Commit(SessionTransaction transaction)
 
     private static SqlException CreateUnknownOutcomeError(Exception cause) =>
         new($"It is unknown whether the transaction has committed. Read its rows to find out. {cause.Message}", cause)
+        {
+            State = SqlError.StatementCompletionUnknown,
+        };
+
+    private static SqlException CreatePartialCommitError(ClientException cause) =>
+        new($"The commit is not atomic, so some of its rows may be stored. {cause.Message}", cause)
         {
             State = SqlError.StatementCompletionUnknown,
         };
@@ -124,6 +135,7 @@ internal sealed class Commit(SessionTransaction transaction)
 
         var lacking = _conflicts.IsNeeded ? "neither atomic nor serializable" : "not atomic";
         transaction.Warn($"This commit is {lacking}. {remedy}");
+        _mayBePartial = !_records.IsSingleRecord;
         return SendWithoutTransactionAsync(cancellation);
     }
 

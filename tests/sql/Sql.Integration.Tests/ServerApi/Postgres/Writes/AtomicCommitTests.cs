@@ -106,6 +106,11 @@ public sealed class AtomicCommitTests(WritesInTest servers)
         await session.AssertAsync(
             "2", "BEGIN ISOLATION LEVEL SERIALIZABLE; INSERT INTO denied SELECT id + 2 FROM denied; COMMIT");
         await session.AssertAsync("[1 2 3 4]", "SELECT id FROM denied");
+
+        await servers.Client.Admin.AlterConfigAsync(ConfigResource.Topic("denied"), "max.message.bytes", "1000");
+        await session.AssertAsync("40003", "INSERT INTO denied VALUES (5, 'x'), (6, repeat('x', 2000))");
+        Assert.Contains("some of its rows may be stored", session.LastError, StringComparison.Ordinal);
+        await session.AssertAsync("54000", "INSERT INTO denied VALUES (7, repeat('x', 2000))");
     }
 
     [Fact]
