@@ -110,9 +110,8 @@ public sealed class RegularExpression
         return result.ToString();
     }
 
-    private static bool HasSurrogates(string text) => text.AsSpan().ContainsAnyInRange('\uD800', '\uDFFF');
-
-    private Regex SelectRegex(string text)
+    /// <summary>The translation that is right for a text, for callers that match it at many positions.</summary>
+    public Regex SelectRegex(string text)
     {
         if (!NeedsExactTranslation(text))
         {
@@ -122,6 +121,8 @@ public sealed class RegularExpression
         _exactRegex ??= Compile(isExact: true, out _);
         return _exactRegex;
     }
+
+    private static bool HasSurrogates(string text) => text.AsSpan().ContainsAnyInRange('\uD800', '\uDFFF');
 
     /// <summary>
     /// Whether the text has characters that the fast translation may match incorrectly. Only such texts use the slower,
