@@ -32,8 +32,8 @@ internal interface IPgSession
 
     PgStyles Styles => PgStyles.Default;
 
-    /// <inheritdoc cref="ViewQuery.ComparesJsonbAsText"/>
-    bool ComparesJsonbAsText => false;
+    /// <inheritdoc cref="ViewQuery.HasRelease04Semantics"/>
+    bool HasRelease04Semantics => false;
 
     /// <summary>The text of the running statement, possibly truncated.</summary>
     string Query => "";

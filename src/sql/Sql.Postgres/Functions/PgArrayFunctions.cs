@@ -28,14 +28,15 @@ internal static class PgArrayFunctions
                 takesNull: true);
         }
 
-        functions.Add(
+        functions.Define(
             "@>(anyarray, anyarray) bool",
-            (IList items, IList wanted) => TestMembership(wanted, items).All(isFound => isFound));
-        functions.Add(
+            (call, values) => !TestMembership(call, wanted: values[1], items: values[0]).Contains(false));
+        functions.Define(
             "<@(anyarray, anyarray) bool",
-            (IList wanted, IList items) => TestMembership(wanted, items).All(isFound => isFound));
-        functions.Add(
-            "&&(anyarray, anyarray) bool", (IList items, IList wanted) => TestMembership(wanted, items).Contains(true));
+            (call, values) => !TestMembership(call, wanted: values[0], items: values[1]).Contains(false));
+        functions.Define(
+            "&&(anyarray, anyarray) bool",
+            (call, values) => TestMembership(call, wanted: values[1], items: values[0]).Contains(true));
         functions.Add("cardinality(anyarray) int4", (IList items) => items.Count);
         functions.Add("array_ndims(anyarray) int4", (IList items) => items.Count > 0 ? 1 : null);
         functions.Add(
@@ -63,12 +64,13 @@ internal static class PgArrayFunctions
             takesNull: true);
         functions.Define(
             "array_remove(anyarray, anyelement) anyarray",
-            (_, values) => EnumerateItems(values[0])?.Where(item => !Values.AreEqual(item, values[1])).ToList(),
+            (call, values) => CompareItems(call, values)?.Where(entry => !entry.IsEqual).Select(entry => entry.Item)
+                .ToList(),
             takesNull: true);
         functions.Define(
             "array_replace(anyarray, anyelement, anyelement) anyarray",
-            (_, values) =>
-                EnumerateItems(values[0])?.Select(item => Values.AreEqual(item, values[1]) ? values[2] : item).ToList(),
+            (call, values) => CompareItems(call, values)?.Select(entry => entry.IsEqual ? values[2] : entry.Item)
+                .ToList(),
             takesNull: true);
         functions.Define(
             "num_nulls(any, any...) int4", (_, values) => values.Count(value => value is null), takesNull: true);
@@ -90,14 +92,26 @@ internal static class PgArrayFunctions
     }
 
     /// <summary>For each wanted value, returns whether it is among the items. Null never matches.</summary>
-    private static IEnumerable<bool> TestMembership(IList wanted, IList items)
+    private static IEnumerable<bool> TestMembership(PgCall call, object? wanted, object? items)
     {
-        var itemSet = items.Cast<object?>().Select(item => new SqlKey([item])).ToHashSet();
-        return wanted.Cast<object?>().Select(item => item is not null && itemSet.Contains(new SqlKey([item])));
+        var itemSet = EnumerateKeys(items).Select(key => new SqlKey([key])).ToHashSet();
+        return EnumerateKeys(wanted).Select(key => key is not null && itemSet.Contains(new SqlKey([key])));
+
+        IEnumerable<object?> EnumerateKeys(object? array) =>
+            EnumerateItems(JsonbEquality.ConvertArgument(array, call.Types[0], call.Context))!;
+    }
+
+    /// <summary>Compares each item of the first argument with the second argument.</summary>
+    private static IEnumerable<(object? Item, bool IsEqual)>? CompareItems(PgCall call, object?[] values)
+    {
+        var wanted = ToKey(values[1]);
+        return EnumerateItems(values[0])?.Select(item => (item, Values.AreEqual(ToKey(item), wanted)));
+
+        object? ToKey(object? value) => JsonbEquality.ConvertArgument(value, call.Types[1], call.Context);
     }
 
     private static IEnumerable<object?>? FindPositions(PgCall call, object?[] values) =>
-        EnumerateItems(values[0])?.Index()
-            .Where(entry => Values.AreEqual(entry.Item, values[1]))
+        CompareItems(call, values)?.Index()
+            .Where(entry => entry.Item.IsEqual)
             .Select(object? (entry) => entry.Index + PgTypes.FirstIndexOf(call.Types[0]));
 }

@@ -145,7 +145,7 @@ internal sealed class PgAggregates
         var guarded = CallGuard.GuardConversion(
             new ArrayType(result), rows => finish((IReadOnlyCollection<object?[]>)rows), growth);
         Func<IReadOnlyCollection<object?[]>, object?> unlessEmpty = rows => rows.Count == 0 ? null : guarded(rows);
-        return new Aggregation(result, arguments, () => new ListAccumulator(isDistinct: false, unlessEmpty));
+        return new Aggregation(result, arguments, () => new ListAccumulator(distinctBy: null, unlessEmpty));
     }
 
     private Aggregation? CreateCount()
@@ -385,11 +385,12 @@ internal sealed class PgAggregates
         }
 
         var value = _compiler.Compile(ordering.Value);
+        var comparer = ValueKeys.CreateComparer([value.Type], new PgDialect(_context));
         return CreateOrderedSetAggregate(value.Type ?? SqlType.String, value, FindMostFrequent);
-    }
 
-    private static object? FindMostFrequent(List<object> values) =>
-        values.CountBy(item => new SqlKey([item])).MaxBy(pair => pair.Value).Key.Values[0];
+        object? FindMostFrequent(List<object> values) =>
+            values.CountBy(item => new object?[] { item }, comparer).MaxBy(pair => pair.Value).Key[0];
+    }
 
     private Aggregation? CreatePercentile(bool isContinuous)
     {

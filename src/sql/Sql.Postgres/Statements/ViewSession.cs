@@ -26,7 +26,7 @@ internal sealed class ViewSession(ViewQuery query) : IPgSession
 
     public DateTimeOffset TransactionStart => throw CreateDependencyError("the current time");
 
-    public bool ComparesJsonbAsText => query.ComparesJsonbAsText;
+    public bool HasRelease04Semantics => query.HasRelease04Semantics;
 
     public IEnumerable<string> SettingNames => [SearchPath, TimeZone];
 

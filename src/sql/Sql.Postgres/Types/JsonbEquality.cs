@@ -8,18 +8,30 @@ internal static class JsonbEquality
 {
     /// <returns>Null if the values of the type are their own keys.</returns>
     public static Func<object, object?>? FindConversion(SqlType type, PgContext context) =>
-        AppliesTo(type) && !context.Session.ComparesJsonbAsText
-            ? CallGuard.GuardConversion(type, ToKey, Growth.Parsing)
-            : null;
+        AppliesTo(type, context) ? CallGuard.GuardConversion(type, value => ToKey(value, type), Growth.Parsing) : null;
 
-    private static bool AppliesTo(SqlType type) => (PgTypes.ItemOf(type) ?? type) == PgTypes.Jsonb;
+    /// <summary>Converts an argument of a running function call, whose guard reserves the memory.</summary>
+    public static object? ConvertArgument(object? value, SqlType type, PgContext context) =>
+        AppliesTo(type, context) ? ToKey(value, type) : value;
 
-    /// <param name="value">A jsonb, or an array of them.</param>
-    /// <returns>A value of the same type, whose text is the same for all equal values.</returns>
-    private static object? ToKey(object? value) => value switch
+    private static bool AppliesTo(SqlType type, PgContext context) =>
+        HoldsJsonb(type) && !context.Session.HasRelease04Semantics;
+
+    private static bool HoldsJsonb(SqlType type) => type switch
     {
-        string text when text.Contains('.', StringComparison.Ordinal) => FormatKey(PgJson.Parse(text)),
-        IList items => items.Cast<object?>().Select(ToKey).ToList(),
+        ArrayType array => HoldsJsonb(array.Item),
+        StructType row => row.Fields.Any(field => HoldsJsonb(field.Type)),
+        _ => type == PgTypes.Jsonb,
+    };
+
+    /// <returns>A value of the same type, which is the same for all equal values.</returns>
+    private static object? ToKey(object? value, SqlType type) => (value, type) switch
+    {
+        (string text, _) when type == PgTypes.Jsonb && text.Contains('.', StringComparison.Ordinal) =>
+            FormatKey(PgJson.Parse(text)),
+        (IList items, ArrayType array) => items.Cast<object?>().Select(item => ToKey(item, array.Item)).ToList(),
+        (object?[] fields, StructType row) =>
+            fields.Zip(row.Fields, (part, field) => ToKey(part, field.Type)).ToArray(),
         _ => value,
     };
 

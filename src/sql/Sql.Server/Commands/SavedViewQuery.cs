@@ -71,7 +71,7 @@ internal sealed record SavedViewQuery(
         {
             TimeZone = TimeZone,
             SearchPath = SearchPath,
-            ComparesJsonbAsText = Version == 1,
+            HasRelease04Semantics = Version == 1,
         };
         var grace = GraceMs is { } ms ? TimeSpan.FromMilliseconds(ms) : (TimeSpan?)null;
         return query with

@@ -137,7 +137,7 @@ internal sealed partial class StatementsFile(
         var earlierView = view with
         {
             Version = SavedView.FirstVersion,
-            Query = view.Query with { ComparesJsonbAsText = true },
+            Query = view.Query with { HasRelease04Semantics = true },
         };
         var earlier = WithId(query with { View = earlierView }, number);
         var keepsLayout = !view.IsParallel && await views.HasOffsetsAsync(GetGroup(earlier), cancellation);

@@ -16,8 +16,8 @@ namespace Milena.Sql.Binding;
 internal sealed record BindingScope(
     ImmutableDictionary<string, NamedQuery> Queries, OuterColumns? Outer, bool IsMaintained)
 {
-    /// <summary>The items of the current SELECT whose whole row is null if an outer join finds no match.</summary>
-    public IEnumerable<string> OptionalSources { get; init; } = [];
+    /// <summary>The items of the current SELECT that need a <see cref="WholeRows.Marker"/>.</summary>
+    public IEnumerable<string> MarkedSources { get; init; } = [];
 
     /// <summary>The scope of a subquery or an item of FROM. A view does not maintain one that reads no table.</summary>
     public BindingScope Enter(object part) =>
@@ -40,6 +40,9 @@ internal sealed class Binder(
 
     /// <summary>One entry for each reference to a stream or table.</summary>
     public IReadOnlyList<TableNode> Tables => _tables;
+
+    /// <summary>Whether an outer join's missing row is a row of nulls, as in the views of release 0.4.0.</summary>
+    public bool FillsMissingRows { get; init; }
 
     /// <summary>Whether a subquery has handed an aggregate to an outer query.</summary>
     public bool HasOuterAggregate { get; set; }
@@ -129,12 +132,8 @@ internal sealed class Binder(
 
         functions.CheckNames(QueryRules.GetExpressions(query));
 
-        // A view keeps the row of nulls: to tell it from a missing row, its joins would have to store another column.
-        var hasOptionalSources = !scope.IsMaintained && functions.Dialect.Rules.HasStandardNames;
-        scope = scope with
-        {
-            OptionalSources = hasOptionalSources ? WholeRows.FindOptionalSources(query.From, query.Joins) : [],
-        };
+        var hasMarkers = functions.Dialect.Rules.HasStandardNames && !FillsMissingRows;
+        scope = scope with { MarkedSources = hasMarkers ? WholeRows.FindSourcesToMark(query, ending.OrderBy) : [] };
         var usedColumns = new UsedColumns();
         var input = new FromBinder(this, scope, usedColumns).Bind(query);
         return new SelectBinder(this, scope, usedColumns).Bind(input, query, ending);

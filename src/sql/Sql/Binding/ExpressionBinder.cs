@@ -140,6 +140,6 @@ internal sealed class ExpressionBinder(Binder binder, BindingScope scope, Scope 
             return null;
         }
 
-        return WholeRows.Find(reference.Name, input, scope.OptionalSources.Contains(reference.Name));
+        return WholeRows.Find(reference.Name, input);
     }
 }

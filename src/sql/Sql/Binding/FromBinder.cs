@@ -189,6 +189,12 @@ internal sealed class FromBinder(Binder binder, BindingScope scope, UsedColumns 
     {
         StatementBudget.Step(Sizes.PlanStep + ((long)Sizes.PlanNode * item.Scope.Columns.Count));
         var aliased = item.WithAlias(name);
-        return Dialect.Rules.HasStandardNames ? aliased.WithColumnNames(reference.ColumnAliases) : aliased;
+        if (!Dialect.Rules.HasStandardNames)
+        {
+            return aliased;
+        }
+
+        var named = aliased.WithColumnNames(reference.ColumnAliases);
+        return scope.MarkedSources.Contains(name) ? named.WithMarker(name) : named;
     }
 }

@@ -1,4 +1,5 @@
 using Milena.Sql.Analysis;
+using Milena.Sql.PullQueries;
 
 namespace Milena.Sql.Binding;
 
@@ -16,6 +17,15 @@ internal sealed record ItemNode(LogicalNode Input) : LogicalNode(Input.Scope, In
 
     /// <summary>Whether a join takes this item's rows for one left row at a time.</summary>
     public bool IsJoinedPerRow => Lateral is not null || IsComputed;
+
+    /// <summary>Whether a <see cref="WholeRows.Marker"/> follows the columns of the input.</summary>
+    public bool HasMarker { get; private init; }
+
+    public ItemNode WithMarker(string? source) => this with
+    {
+        Scope = new Scope([.. Scope.Columns, new ScopeColumn(source, WholeRows.Marker, SqlType.Boolean)]),
+        HasMarker = true,
+    };
 
     /// <param name="name">The name by which expressions qualify the columns; null for none.</param>
     public ItemNode WithAlias(string? name)

@@ -114,8 +114,12 @@ internal sealed class SelectList
         ];
 
         bool IsDetermined(ColumnReference reference) => _scope.TryFind(reference) is { } column
-            && tablesGroupedByKey.Contains(column.Source)
+            && (tablesGroupedByKey.Contains(column.Source) || MarksGroupedRow(column))
             && !grouped.Contains(column);
+
+        bool MarksGroupedRow(ScopeColumn column) => WholeRows.IsMarker(column)
+            && _scope.Columns.Where(field => field.Source == column.Source && field.Label is not null)
+                .All(grouped.Contains);
 
         IEnumerable<ColumnReference> FindUnaggregatedColumns(Expression expression)
         {

@@ -129,17 +129,18 @@ internal sealed class FoldAccumulator(Func<object, object, object> combine, Func
 }
 
 /// <summary>Keeps the arguments of all rows, or the distinct ones, in arrival order.</summary>
-internal sealed class ListAccumulator(bool isDistinct, Func<IReadOnlyCollection<object?[]>, object?> finish)
-    : Accumulator
+/// <param name="distinctBy">Null to keep all rows.</param>
+internal sealed class ListAccumulator(
+    IEqualityComparer<object?[]>? distinctBy, Func<IReadOnlyCollection<object?[]>, object?> finish) : Accumulator
 {
     // A set without removals keeps its insertion order.
-    private readonly ICollection<object?[]> _rows = isDistinct
-        ? new HashSet<object?[]>(RowEqualityComparer.Instance)
-        : new List<object?[]>();
+    private readonly ICollection<object?[]> _rows = distinctBy is null
+        ? new List<object?[]>()
+        : new HashSet<object?[]>(distinctBy);
 
     public override void Add(object?[] arguments, Run.Holding held)
     {
-        if (!isDistinct || !_rows.Contains(arguments))
+        if (distinctBy is null || !_rows.Contains(arguments))
         {
             held.Add(arguments);
             _rows.Add([.. arguments]);

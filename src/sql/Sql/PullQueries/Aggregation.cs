@@ -77,7 +77,9 @@ internal sealed record Aggregation(SqlType Result, Compiled[] Arguments, Func<Ac
         }
 
         var argumentCount = Arguments.Length;
-        Compiled[] arguments = [.. Arguments, .. call.OrderBy.Select(ordering => compiler.Compile(ordering.Value))];
+        var sortKeys = call.OrderBy.Select(
+            ordering => ValueKeys.ConvertToKey(compiler.Compile(ordering.Value), dialect));
+        Compiled[] arguments = [.. Arguments, .. sortKeys];
         var sorts = call.OrderBy.Select((ordering, index) =>
             new SortColumn(argumentCount + index, ordering.IsDescending, ordering.NullsFirst == true)).ToList();
 
@@ -94,7 +96,10 @@ internal sealed record Aggregation(SqlType Result, Compiled[] Arguments, Func<Ac
         var order = new RowOrder(sorts, dialect.Compare);
         // All groups share one delegate.
         var finish = AggregateBufferedRows;
-        return new Aggregation(Result, arguments, () => new ListAccumulator(call.IsDistinct, finish));
+        var distinctBy = call.IsDistinct
+            ? ValueKeys.CreateComparer(arguments.Select(argument => argument.Type), dialect)
+            : null;
+        return new Aggregation(Result, arguments, () => new ListAccumulator(distinctBy, finish));
 
         object? AggregateBufferedRows(IReadOnlyCollection<object?[]> rows)
         {

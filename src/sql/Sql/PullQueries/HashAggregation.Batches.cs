@@ -88,7 +88,7 @@ internal sealed partial class HashAggregation
     private Task<Groups> GroupBatchesAsync(
         IAsyncEnumerable<Batch> batches, VectorFunction[] keys, BatchCall[] calls, Run.Holding reservation)
     {
-        var groups = new Groups(RowEqualityComparer.Instance);
+        var groups = new Groups(_keyComparer);
         var aggregator = new BatchAggregator(keys, calls, GetOrCreateStates, reservation);
         return GroupRowsAsync(AggregateBatchesAndYieldRestAsync(), reservation, groups);
 

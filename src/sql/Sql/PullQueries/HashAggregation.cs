@@ -23,6 +23,7 @@ internal sealed partial class HashAggregation
     private readonly Run _run;
     private readonly Compiled[] _groups;
     private readonly Aggregation[] _calls;
+    private readonly IEqualityComparer<object?[]> _keyComparer;
 
     public HashAggregation(Relation input, Grouping grouping, FunctionCatalog functions, Run run)
     {
@@ -34,6 +35,9 @@ internal sealed partial class HashAggregation
         _run = run;
         _groups = grouping.CompiledGroups.GetFor(input.Scope);
         _calls = grouping.CompiledCalls.GetFor(input.Scope);
+        var keyTypes = _groups.Select(group => group.Type);
+        _keyComparer = ValueKeys.CreateComparer(
+            HasWindowOrSet ? keyTypes.Append(SqlType.Bigint) : keyTypes, functions.Dialect);
         _vectors = new(() => CompileVectors(grouping.Groups, grouping.Calls));
         var hasSessions = _window is { IsSession: true };
         Rows = Relation.Of(grouping.Scope.Columns, hasSessions ? ReadSessionsAsync : ReadGroupsAsync);
@@ -41,6 +45,8 @@ internal sealed partial class HashAggregation
 
     /// <summary>A row for each group.</summary>
     public Relation Rows { get; }
+
+    private bool HasWindowOrSet => _window is not null || _groupingSets is not null;
 
     private Accumulator[] CreateAccumulators() => Array.ConvertAll(_calls, call => call.Begin());
 
@@ -123,10 +129,9 @@ internal sealed partial class HashAggregation
         IAsyncEnumerable<object?[]> rows, Run.Holding reservation, Groups? existingGroups = null)
     {
         var timeOf = _window is null ? null : TimeWindows.CreateTimeExtractor(_input.Scope, "WINDOW");
-        var groups = existingGroups ?? new Groups(RowEqualityComparer.Instance);
+        var groups = existingGroups ?? new Groups(_keyComparer);
         var arguments = CreateArgumentBuffers();
-        var hasWindowOrSet = _window is not null || _groupingSets is not null;
-        var keyLength = hasWindowOrSet ? _groups.Length + 1 : _groups.Length;
+        var keyLength = HasWindowOrSet ? _groups.Length + 1 : _groups.Length;
         var values = new object?[keyLength];
         await foreach (var row in rows)
         {

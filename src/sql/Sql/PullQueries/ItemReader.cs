@@ -17,7 +17,8 @@ internal sealed class ItemReader(ItemNode item, FunctionCatalog functions, Run r
     /// <returns>The rows that satisfy the conditions.</returns>
     public Relation Read(Relation input, IReadOnlyList<Expression> conditions)
     {
-        var rows = input with { Scope = item.Scope, Selectable = item.Selectable };
+        var marked = item.HasMarker ? input.Map(part => part.Select(row => (object?[])[.. row, true])) : input;
+        var rows = marked with { Scope = item.Scope, Selectable = item.Selectable };
         if (item.Input is TableNode table)
         {
             RestrictScan(table, conditions);
@@ -42,6 +43,9 @@ internal sealed class ItemReader(ItemNode item, FunctionCatalog functions, Run r
 
     private static bool IsCorrelated(Expression condition) => condition.All.Any(part => part is Computed);
 
+    private static bool UsesMarker(Expression condition) =>
+        Names.GetColumnReferences(condition).Exists(column => column.Name == WholeRows.Marker);
+
     private void RestrictScan(TableNode table, IReadOnlyList<Expression> conditions)
     {
         if (!KeepsColumnNames)
@@ -51,7 +55,7 @@ internal sealed class ItemReader(ItemNode item, FunctionCatalog functions, Run r
         }
 
         table.Reader.RestrictColumns(table.UsedColumns.Contains);
-        table.Reader.PushDownConditions(conditions);
+        table.Reader.PushDownConditions([.. conditions.Where(condition => !UsesMarker(condition))]);
     }
 
     /// <param name="shared">Set if the rows may be cached, and can then be indexed.</param>

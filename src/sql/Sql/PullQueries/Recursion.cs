@@ -17,6 +17,7 @@ internal static class Recursion
         var recursiveRows = SetOperation.PlanOperand(terms.Next, terms.Columns, planner);
         var arguments = outer.Arguments.Select(functions.CreateCompiler(new Scope([])).Compile).ToArray();
         var isSelfReferencing = workingTable.ReaderCount > 0;
+        var comparer = ValueKeys.CreateComparer(terms.Columns.Select(column => column.Type), functions.Dialect);
         return Relation.Of(terms.Columns, ReadAsync);
 
         bool ShouldRunRound(long round)
@@ -36,9 +37,7 @@ internal static class Recursion
             // Only the previous round and the current one are kept, so two reservations take turns.
             using var evenRoundMemory = run.OpenReservation();
             using var oddRoundMemory = run.OpenReservation();
-            var seen = terms.Operator == SetOperator.Union
-                ? new HashSet<object?[]>(RowEqualityComparer.Instance)
-                : null;
+            var seen = terms.Operator == SetOperator.Union ? new HashSet<object?[]>(comparer) : null;
             outer.Values = Parts.EvaluateAll(arguments, []);
             for (var round = 0L; ShouldRunRound(round); round++)
             {

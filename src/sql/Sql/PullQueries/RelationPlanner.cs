@@ -11,7 +11,7 @@ internal sealed class RelationPlanner(FunctionCatalog functions, Run run)
     public Relation Plan(LogicalNode node) => node switch
     {
         SelectNode select => PlanSelect(select),
-        SetOperationNode operation => SetOperation.Plan(operation, this, run),
+        SetOperationNode operation => SetOperation.Plan(operation, this, functions.Dialect, run),
         WithNode with => PlanWith(with),
         RecursionNode recursion => Recursion.Plan(recursion, this, functions, run),
         NamedQueryNode reader => _namedQueries[reader.Query],

@@ -142,10 +142,11 @@ internal static class RowSorter
     }
 
     /// <summary>Removes duplicates, keeping the first of each.</summary>
-    public static async IAsyncEnumerable<object?[]> DistinctAsync(IAsyncEnumerable<object?[]> rows, Run run)
+    public static async IAsyncEnumerable<object?[]> DistinctAsync(
+        IAsyncEnumerable<object?[]> rows, IEqualityComparer<object?[]> comparer, Run run)
     {
         using var reservation = run.OpenReservation();
-        var seen = new HashSet<object?[]>(RowEqualityComparer.Instance);
+        var seen = new HashSet<object?[]>(comparer);
         await foreach (var row in rows)
         {
             if (seen.Add(row))

@@ -1,3 +1,4 @@
+using Milena.Sql.Analysis;
 using Milena.Sql.Binding;
 using Milena.Sql.Columns;
 using Milena.Sql.Functions;
@@ -13,7 +14,7 @@ internal sealed class SelectPlanner(SelectNode select, FunctionCatalog functions
         var rows = PlanFunctions(PlanGroups(input));
         var values = select.CompiledValues.GetFor(rows.Scope);
         rows = rows.Select(select.Columns, select.Values, values, functions, run);
-        rows = PlanOffsetAndLimit(PlanDistinctAndOrder(rows));
+        rows = PlanOffsetAndLimit(PlanOrder(PlanDistinct(rows, values), values));
         var resultCount = select.Columns.Count;
         var hasExtraSortColumns = values.Length > resultCount;
         return hasExtraSortColumns ? rows.Map(part => part.Select(row => row[..resultCount])) : rows;
@@ -64,29 +65,51 @@ internal sealed class SelectPlanner(SelectNode select, FunctionCatalog functions
         return rows;
     }
 
-    private Relation PlanDistinctAndOrder(Relation rows)
+    private Relation PlanDistinct(Relation rows, Compiled[] values)
     {
-        if (select.IsDistinct)
-        {
-            rows = AddStep(rows, source => RowSorter.DistinctAsync(source.Read(), run));
-        }
-
-        if (select.DistinctOn.Count > 0)
-        {
-            // As in PostgreSQL, the result is also sorted by the expressions that ORDER BY lacks.
-            int[] key = [.. select.DistinctOn.Select(entry => entry.Column).Distinct()];
-            var moreSorts = key.Except(select.Sorts.Select(sort => sort.Column))
-                .Select(column => new SortColumn(column, IsDescending: false, NullsFirst: false));
-            var keyOrder = new RowOrder(select.Sorts.Concat(moreSorts), functions.Dialect.Compare);
-            return AddStep(rows, source => RowSorter.FirstOfEachAsync(source, key, keyOrder, run));
-        }
-
-        if (select.Sorts.Count == 0)
+        if (!select.IsDistinct)
         {
             return rows;
         }
 
-        var order = new RowOrder(select.Sorts, functions.Dialect.Compare);
+        var comparer = ValueKeys.CreateComparer(values.Select(value => value.Type), functions.Dialect);
+        return AddStep(rows, source => RowSorter.DistinctAsync(source.Read(), comparer, run));
+    }
+
+    /// <summary>Values with several forms are sorted by their keys, which are appended once for each row.</summary>
+    private Relation PlanOrder(Relation rows, Compiled[] values)
+    {
+        // As in PostgreSQL, the result is also sorted by the expressions of DISTINCT ON that ORDER BY lacks.
+        int[] distinctOn = [.. select.DistinctOn.Select(entry => entry.Column).Distinct()];
+        var moreSorts = distinctOn.Except(select.Sorts.Select(sort => sort.Column))
+            .Select(column => new SortColumn(column, IsDescending: false, NullsFirst: false));
+        List<SortColumn> sorts = [.. select.Sorts, .. moreSorts];
+        var sorted = sorts.ConvertAll(sort => sort.Column);
+        if (ValueKeys.FindSelector(sorted, column => values[column].Type, functions.Dialect) is not { } selectKeys)
+        {
+            return PlanSort(rows, sorts, distinctOn);
+        }
+
+        int FindKeyColumn(int column) => values.Length + sorted.IndexOf(column);
+        var keyed = rows.Map(part => part.Select(row => (object?[])[.. row, .. selectKeys(row)]));
+        var keySorts = sorts.ConvertAll(sort => sort with { Column = FindKeyColumn(sort.Column) });
+        return PlanSort(keyed, keySorts, Array.ConvertAll(distinctOn, FindKeyColumn))
+            .Map(part => part.Select(row => row[..values.Length]));
+    }
+
+    private Relation PlanSort(Relation rows, List<SortColumn> sorts, int[] distinctOn)
+    {
+        if (sorts.Count == 0)
+        {
+            return rows;
+        }
+
+        var order = new RowOrder(sorts, functions.Dialect.Compare);
+        if (distinctOn.Length > 0)
+        {
+            return AddStep(rows, source => RowSorter.FirstOfEachAsync(source, distinctOn, order, run));
+        }
+
         var neededRows = (long?)select.Ending.Limit + (select.Ending.Offset ?? 0);
         return AddStep(rows, source => RowSorter.SortAsync(source, order, neededRows, run));
     }

@@ -1,5 +1,6 @@
 using Milena.Sql.Analysis;
 using Milena.Sql.Binding;
+using Milena.Sql.Dialects;
 using Milena.Sql.Parsing;
 
 namespace Milena.Sql.PullQueries;
@@ -7,18 +8,19 @@ namespace Milena.Sql.PullQueries;
 /// <summary>Computes UNION, INTERSECT and EXCEPT.</summary>
 internal static class SetOperation
 {
-    public static Relation Plan(SetOperationNode node, RelationPlanner planner, Run run)
+    public static Relation Plan(SetOperationNode node, RelationPlanner planner, IDialect dialect, Run run)
     {
         var left = PlanOperand(node.First, node.Columns, planner);
         var right = PlanOperand(node.Next, node.Columns, planner);
         var operation = node.Operator;
+        var comparer = ValueKeys.CreateComparer(node.Columns.Select(column => column.Type), dialect);
         return Relation.Of(node.Columns, () => operation switch
         {
             SetOperator.UnionAll => left.Read().Concat(right.Read()),
-            SetOperator.Union => RowSorter.DistinctAsync(left.Read().Concat(right.Read()), run),
-            SetOperator.Intersect or SetOperator.Except =>
-                IntersectOrExceptAsync(RowSorter.DistinctAsync(left.Read(), run), right.Read(), operation, run),
-            _ => IntersectOrExceptAsync(left.Read(), right.Read(), operation, run),
+            SetOperator.Union => RowSorter.DistinctAsync(left.Read().Concat(right.Read()), comparer, run),
+            SetOperator.Intersect or SetOperator.Except => IntersectOrExceptAsync(
+                RowSorter.DistinctAsync(left.Read(), comparer, run), right.Read(), operation, comparer, run),
+            _ => IntersectOrExceptAsync(left.Read(), right.Read(), operation, comparer, run),
         });
     }
 
@@ -40,10 +42,14 @@ internal static class SetOperation
     /// matched at most once.
     /// </summary>
     private static async IAsyncEnumerable<object?[]> IntersectOrExceptAsync(
-        IAsyncEnumerable<object?[]> leftRows, IAsyncEnumerable<object?[]> rightRows, SetOperator operation, Run run)
+        IAsyncEnumerable<object?[]> leftRows,
+        IAsyncEnumerable<object?[]> rightRows,
+        SetOperator operation,
+        IEqualityComparer<object?[]> comparer,
+        Run run)
     {
         using var reservation = run.OpenReservation();
-        var counts = new Dictionary<object?[], long>(RowEqualityComparer.Instance);
+        var counts = new Dictionary<object?[], long>(comparer);
         await foreach (var row in rightRows)
         {
             var previousCount = counts.GetValueOrDefault(row);

@@ -1,4 +1,5 @@
 using Milena.Sql.Analysis;
+using Milena.Sql.Binding;
 using Milena.Sql.Parsing;
 
 namespace Milena.Sql.PullQueries;
@@ -9,9 +10,11 @@ internal static class WholeRows
     /// <summary>The <see cref="Computed.Text"/> of a whole row.</summary>
     public const string Text = "row";
 
-    /// <param name="isOptional">Whether an outer join may find no row of the source. Its row is null then.</param>
+    /// <summary>A hidden column that is true in each row of a source, and null if an outer join finds none.</summary>
+    public const string Marker = "$present";
+
     /// <returns>Null if the scope has no such source.</returns>
-    public static Computed? Find(string source, Scope scope, bool isOptional)
+    public static Computed? Find(string source, Scope scope)
     {
         var columns = scope.Columns.Where(column => column.Source == source).ToList();
         var fields = columns.FindAll(column => column.Label is not null);
@@ -20,22 +23,36 @@ internal static class WholeRows
             return null;
         }
 
-        // A record always has a time, which tells a matching row of nulls from a missing row.
-        var times = columns.Where(column => isOptional && column is { Label: null, Name: "rowtime" });
+        var markers = columns.FindAll(IsMarker);
         var type = new StructType([.. fields.Select(column => (column.Label!, column.Type))]);
         return new Computed(
             Text,
-            [.. fields.Concat(times).Select(column => new ColumnReference(column.Source, column.Name))],
+            [.. fields.Concat(markers).Select(column => new ColumnReference(column.Source, column.Name))],
             arguments => new Compiled(type, row =>
             {
                 var values = arguments.Select(argument => argument.Evaluate(row)).ToArray();
-                var isMissing = isOptional && Array.TrueForAll(values, value => value is null);
+                var isMissing = markers.Count > 0 && values[^1] is null;
                 return isMissing ? null : values[..fields.Count];
             }));
     }
 
-    /// <summary>The names of the sources for which an outer join may find no row.</summary>
-    public static IEnumerable<string> FindOptionalSources(SourceReference first, IReadOnlyList<JoinClause> joins)
+    public static bool IsMarker(ScopeColumn column) => column is { Name: Marker, Label: null };
+
+    /// <summary>The sources for which an outer join may find no row, and whose whole row the query may use.</summary>
+    public static HashSet<string> FindSourcesToMark(Query query, IEnumerable<Ordering> orderBy)
+    {
+        var optional = FindOptionalSources(query.From, query.Joins).ToHashSet();
+        if (optional.Count > 0)
+        {
+            var parts = orderBy.Select(object (ordering) => ordering.Value).Append(query).SelectMany(QueryParts.Of);
+            var names = parts.OfType<ColumnReference>().Where(reference => reference.Source is null);
+            optional.IntersectWith(names.Select(reference => reference.Name));
+        }
+
+        return optional;
+    }
+
+    private static List<string> FindOptionalSources(SourceReference first, IReadOnlyList<JoinClause> joins)
     {
         List<string> left = [.. GetNames(first)];
         List<string> optional = [.. FindOptionalWithin(first)];
@@ -54,7 +71,7 @@ internal static class WholeRows
         return optional;
     }
 
-    private static IEnumerable<string> FindOptionalWithin(SourceReference source) =>
+    private static List<string> FindOptionalWithin(SourceReference source) =>
         source is { Joined: { } joined, Alias: null } ? FindOptionalSources(joined.From, joined.Joins) : [];
 
     private static IEnumerable<string> GetNames(SourceReference source)

@@ -72,6 +72,12 @@ internal sealed class CallPlanner(ViewNode input, ViewContext context)
             return null;
         }
 
+        var dialect = context.Functions.Dialect;
+        if (planned.Arguments is [var value] && ValueKeys.HasSeveralForms(value.Type, dialect))
+        {
+            planned = planned with { Arguments = [ValueKeys.ConvertToKey(value, dialect)] };
+        }
+
         return planned with { DistinctMultiset = ChooseDistinctMultiset(planned.Arguments, slot) };
     }
 

@@ -45,6 +45,21 @@ internal sealed class FromStep(ViewPlanner planner, ViewContext context)
         return [new Between(FindRowTime(join.Right), earliest, latest)];
     }
 
+    /// <summary>Puts the marker between an item's own columns and the hidden ones of its correlation.</summary>
+    private static ViewNode InsertMarker(ViewNode input, ItemNode item, Correlation? correlation)
+    {
+        object isPresent = true;
+        if (correlation?.DefaultRow is { } defaults)
+        {
+            correlation.DefaultRow = [.. defaults, isPresent];
+        }
+
+        var columns = input.Scope.Columns.Select((column, index) => (column, input.GetColumnValue(index))).ToList();
+        var marker = new RowValue(new Compiled(SqlType.Boolean, _ => isPresent), []);
+        columns.Insert(item.Scope.Columns.Count - 1, (item.Scope.Columns[^1], marker));
+        return input.Select(columns);
+    }
+
     /// <summary>Plans the items and subqueries.</summary>
     /// <returns>The same tree without the conditions that the correlation has taken.</returns>
     private LogicalNode PlanInputs(LogicalNode node, Correlation? correlation)
@@ -110,6 +125,11 @@ internal sealed class FromStep(ViewPlanner planner, ViewContext context)
 
         var correlation = item.Lateral is null ? null : new Correlation(context);
         var input = planner.Plan(item.Input, correlation);
+        if (item.HasMarker)
+        {
+            input = InsertMarker(input, item, correlation);
+        }
+
         var hiddenColumns = input.Scope.Columns.Skip(item.Scope.Columns.Count)
             .Select(column => column with { Label = null });
         var rows = input.WithColumnNames([.. item.Scope.Columns, .. hiddenColumns]);

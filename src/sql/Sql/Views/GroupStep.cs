@@ -48,7 +48,7 @@ internal sealed class GroupStep
         rows = rows.WithColumns(Array.Empty<RowValue>(), context).Node;
 
         var runningCalls = calls.Cast<Call>().Select(new CallPlanner(rows, context).Plan).ToArray();
-        _aggregator = new RowAggregator(key, runningCalls, marker, context.Codec);
+        _aggregator = RowAggregator.Of(rows, key, runningCalls, marker, context);
         rows.MarkNeeded(marker < 0 ? key : [.. key, marker]);
         var aggregated = Aggregate(
             title, rows, key, runningCalls, _aggregator, context, [.. columns.Skip(groups.Count).Take(calls.Count)]);

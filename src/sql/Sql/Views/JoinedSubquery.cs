@@ -193,7 +193,7 @@ internal sealed class JoinedSubquery(SubQueryKind kind, ViewNode rows, Correlati
         inner.MarkNeeded([0, .. key]);
         var function = new RunningSingle(GroupStep.CreateSlot(0, inner, context));
         RunningCall[] calls = [new RunningCall(function, [inner.GetColumnValue(0).Compiled], Filter: null)];
-        var aggregator = new RowAggregator(key, calls, marker: -1, context.Codec);
+        var aggregator = RowAggregator.Of(inner, key, calls, marker: -1, context);
         var single = GroupStep.Aggregate(
             "Single row", inner, key, calls, aggregator, context, [inner.Scope.Columns[0]]);
         return (single.WithColumnNames([.. inner.Scope.Columns.Skip(1), inner.Scope.Columns[0]]), key.Length);

@@ -39,6 +39,40 @@ internal sealed class OrderSteps(ViewContext context)
     public ViewNode PlanTopN(
         ViewNode source, int[] key, IReadOnlyList<SortColumn> sorts, long limit, Ranking ranking, string detail)
     {
+        var (keyed, keySorts) = AddSortKeys(source, sorts);
+        var top = PlanTopNByKeys(keyed, key, keySorts, limit, ranking, detail);
+        if (keyed == source)
+        {
+            return top;
+        }
+
+        var columns = Enumerable.Range(0, source.Width).Append(keyed.Width);
+        return top.Select([.. columns.Select(index => (top.Scope.Columns[index], top.GetColumnValue(index)))]);
+    }
+
+    /// <summary>Appends the keys of sorted values that have several forms, so that equal values are peers.</summary>
+    private (ViewNode Node, IReadOnlyList<SortColumn> Sorts) AddSortKeys(
+        ViewNode input, IReadOnlyList<SortColumn> sorts)
+    {
+        var dialect = context.Functions.Dialect;
+        var keySorts = sorts.ToList();
+        foreach (var (index, sort) in sorts.Index())
+        {
+            var value = input.GetColumnValue(sort.Column);
+            if (ValueKeys.HasSeveralForms(value.Type, dialect))
+            {
+                var sortKey = new RowValue(ValueKeys.ConvertToKey(value.Compiled, dialect), value.Uses);
+                input = input.WithColumns([sortKey], context).Node;
+                keySorts[index] = sort with { Column = input.Width - 1 };
+            }
+        }
+
+        return (input, keySorts);
+    }
+
+    private ViewNode PlanTopNByKeys(
+        ViewNode source, int[] key, IReadOnlyList<SortColumn> sorts, long limit, Ranking ranking, string detail)
+    {
         var (input, _) = source.WithColumns(Array.Empty<RowValue>(), context);
         input.MarkNeeded(key.Concat(sorts.Select(sort => sort.Column)));
         var closing = context.FindClosingForKey(input, key);
@@ -132,7 +166,8 @@ internal sealed class OrderSteps(ViewContext context)
         var sorts = over.OrderBy.Select(
             (ordering, index) =>
                 new SortColumn(sortColumns[index], ordering.IsDescending, ordering.NullsFirst == true));
-        return (sortable, new WindowLayout(key, [.. sorts], detail));
+        var (rows, keySorts) = AddSortKeys(sortable, [.. sorts]);
+        return (rows, new WindowLayout(key, [.. keySorts], detail));
     }
 
     /// <returns>The last step, and the column of each call's result.</returns>

@@ -1,5 +1,6 @@
 using System.Buffers;
 using Milena.Client;
+using Milena.Sql.PullQueries;
 using Milena.Streams;
 
 namespace Milena.Sql.Views;
@@ -12,12 +13,31 @@ internal sealed record GroupCells(object?[] Key, AggregateCell[] Cells);
 /// The index of a column that is null in placeholder rows, or -1 if there are none. A placeholder row is not
 /// aggregated; it only keeps an empty group in the result.
 /// </param>
-internal sealed class RowAggregator(int[] key, RunningCall[] calls, int marker, ValueCodec codec)
+/// <param name="shownKeys">The positions in the key that show the results of the last calls, one for each.</param>
+internal sealed class RowAggregator(int[] key, RunningCall[] calls, int marker, ValueCodec codec, int[] shownKeys)
     : RelationAggregator<object?[], GroupCells, object?[]>, ISerde<GroupCells>
 {
     private readonly RunningCalls _calls = new(calls, codec);
 
     public override ISerde<GroupCells> States => this;
+
+    /// <summary>
+    /// A group keeps the key of its first row. If that row can go, and equal keys have several forms, the group counts
+    /// its forms, and shows one that is left.
+    /// </summary>
+    public static RowAggregator Of(ViewNode input, int[] key, RunningCall[] calls, int marker, ViewContext context)
+    {
+        int[] shownKeys = input.IsAppendOnly ? [] : [.. Enumerable.Range(0, key.Length).Where(HasSeveralForms)];
+        return new RowAggregator(key, [.. calls, .. shownKeys.Select(CountForms)], marker, context.Codec, shownKeys);
+
+        bool HasSeveralForms(int position) =>
+            ValueKeys.HasSeveralForms(input.Scope.Columns[key[position]].Type, context.Functions.Dialect);
+
+        RunningCall CountForms(int position, int index) => new(
+            new RunningAnyValue(GroupStep.CreateSlot(calls.Length + index, input, context)),
+            [input.GetColumnValue(key[position]).Compiled],
+            Filter: null);
+    }
 
     public override GroupCells Create(object?[] first)
     {
@@ -43,13 +63,15 @@ internal sealed class RowAggregator(int[] key, RunningCall[] calls, int marker, 
 
     public override object?[] Result(GroupCells state, GroupValues? values)
     {
-        var row = new object?[key.Length + calls.Length];
+        var resultCount = calls.Length - shownKeys.Length;
+        var row = new object?[key.Length + resultCount];
         state.Key.CopyTo(row, 0);
         for (var i = 0; i < calls.Length; i++)
         {
             try
             {
-                row[key.Length + i] = calls[i].Function.Result(state.Cells[i], values);
+                var column = i < resultCount ? key.Length + i : shownKeys[i - resultCount];
+                row[column] = calls[i].Function.Result(state.Cells[i], values);
             }
             catch (SqlException e) when (RowValue.IsDataError(e))
             {

@@ -147,8 +147,8 @@ internal sealed class RecomputedAggregate(Aggregation aggregation, AggregateSlot
     }
 }
 
-/// <summary>The value of a subquery's only row; an error if it has several.</summary>
-internal sealed class RunningSingle(AggregateSlot slot) : RunningAggregate
+/// <summary>The value of one of a group's present rows.</summary>
+internal class RunningAnyValue(AggregateSlot slot) : RunningAggregate
 {
     /// <summary>Treats all rows as ties, so that the multiset orders them by their serialized bytes.</summary>
     private static readonly Comparer<object?[]> ByBytes = Comparer<object?[]>.Create(static (_, _) => 0);
@@ -163,6 +163,13 @@ internal sealed class RunningSingle(AggregateSlot slot) : RunningAggregate
         values.Sorted(slot.Multiset, _format, ByBytes).Add(arguments, count);
     }
 
+    public override object? Result(in AggregateCell cell, GroupValues? values) =>
+        values?.Sorted(slot.Multiset, _format, ByBytes).Ascending.FirstOrDefault().Row?[0];
+}
+
+/// <summary>The value of a subquery's only row; an error if it has several.</summary>
+internal sealed class RunningSingle(AggregateSlot slot) : RunningAnyValue(slot)
+{
     public override object? Result(in AggregateCell cell, GroupValues? values)
     {
         if (cell.Count > 1)
@@ -170,7 +177,7 @@ internal sealed class RunningSingle(AggregateSlot slot) : RunningAggregate
             throw SqlError.Of(SqlError.CardinalityViolation, "A query in the place of a value has more than one row.");
         }
 
-        return values?.Sorted(slot.Multiset, _format, ByBytes).Ascending.FirstOrDefault().Row?[0];
+        return base.Result(cell, values);
     }
 }
 

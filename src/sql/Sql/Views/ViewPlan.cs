@@ -101,7 +101,10 @@ internal sealed class ViewPlan
         var ranks = new RankLimits();
         try
         {
-            var binder = new Binder(find, _ => true, functions, run);
+            var binder = new Binder(find, _ => true, functions, run)
+            {
+                FillsMissingRows = options.Layout == ViewLayout.Partitioned,
+            };
             var plan = binder.Bind(query, isMaintained: true);
             RejectOuterAggregates(binder, options);
             RejectChangingValues(query, functions);

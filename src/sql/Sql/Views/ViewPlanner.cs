@@ -114,7 +114,7 @@ internal sealed class ViewPlanner(ViewContext context)
             new(new RunningCount(), [], new Compiled(SqlType.Boolean, row => (bool)row[width]! == isFirst));
         RunningCall[] calls = [CountRowsOfSide(isFirst: true), CountRowsOfSide(isFirst: false)];
         var counts = GroupStep.Aggregate(
-            "Count on both sides", both, key, calls, new RowAggregator(key, calls, marker: -1, context.Codec), context,
+            "Count on both sides", both, key, calls, RowAggregator.Of(both, key, calls, marker: -1, context), context,
             [context.NewColumn(SqlType.Bigint), context.NewColumn(SqlType.Bigint)]);
         long CountCopies(long left, long right) => operation switch
         {

@@ -1,5 +1,6 @@
 using Milena.Client;
 using Milena.Sql.Execution;
+using Milena.Sql.PullQueries;
 using Milena.Streams;
 
 namespace Milena.Sql.Views;
@@ -44,8 +45,19 @@ internal sealed class ViewTopology(StreamsBuilder builder, ViewContext context)
     public RowCodec CreateRowCodec(ViewNode node) => new(context.Codec, node.Width, node.NeededColumns);
 
     /// <param name="closing">Defines when a group's state can be discarded; null to keep it forever.</param>
-    public KGroupedRelation<RowKey, object?[]> GroupByKey(ViewNode node, int[] key, Closing? closing) =>
-        GetOrBuild(node).WithFormat(CreateRowCodec(node)).GroupBy(row => new RowKey(row, key), Keys, closing?.At);
+    public KGroupedRelation<RowKey, object?[]> GroupByKey(ViewNode node, int[] key, Closing? closing)
+    {
+        var rows = GetOrBuild(node).WithFormat(CreateRowCodec(node));
+        var selectKeys = ValueKeys.FindSelector(
+            key, column => node.Scope.Columns[column].Type, context.Functions.Dialect);
+        if (selectKeys is null)
+        {
+            return rows.GroupBy(row => new RowKey(row, key), Keys, closing?.At);
+        }
+
+        int[] allColumns = [.. Enumerable.Range(0, key.Length)];
+        return rows.GroupBy(row => new RowKey(selectKeys(row), allColumns), Keys, closing?.At);
+    }
 
     /// <summary>The records of a source's topic, which a topology reads only once.</summary>
     /// <returns>The records, and the position of this source's value among each record's decoded values.</returns>

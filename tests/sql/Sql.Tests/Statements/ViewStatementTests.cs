@@ -187,7 +187,7 @@ public sealed class ViewStatementTests : IDisposable
     {
         const string Statement = "CREATE MATERIALIZED VIEW x AS SELECT n FROM s WHERE to_jsonb(n) = '2.0'";
         var create = (CreateView)_engine.Parse(Statement)[0];
-        _engine.Execute(create with { Query = create.Query with { ComparesJsonbAsText = isEarlier } });
+        _engine.Execute(create with { Query = create.Query with { HasRelease04Semantics = isEarlier } });
         Run("INSERT INTO s (n) VALUES (2);");
         Assert.Equal(rows, _host.Records.Count(record => record.Topic == "X"));
     }

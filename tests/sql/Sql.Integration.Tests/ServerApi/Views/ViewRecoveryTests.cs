@@ -108,7 +108,7 @@ public sealed class ViewRecoveryTests(BrokerFixture broker) : IClassFixture<Brok
 
             var view = Assert.Single((await sql.NodeAsync()).Engine.Queries);
             Assert.Equal((Id, 1), (view.Id, view.View!.Version));
-            Assert.True(view.View.Query.ComparesJsonbAsText);
+            Assert.True(view.View.Query.HasRelease04Semantics);
         }
         finally
         {
