@@ -1,5 +1,5 @@
 using System.Text;
-using System.Text.RegularExpressions;
+using Milena.Sql.Postgres.Regexes;
 
 namespace Milena.Sql.Postgres.Functions;
 
@@ -29,81 +29,72 @@ internal static class PgPatternFunctions
         functions.Add(
             "similar_to_escape(text) text", (string pattern) => PgPatterns.ConvertSimilarToRegex(pattern, @"\"));
         functions.Add<string, string>("similar_to_escape(text, text) text", PgPatterns.ConvertSimilarToRegex);
-        functions.Add(
-            "regexp_substr(text, text) text", (string text, string pattern) => FindFirstMatch(text, pattern)?.Value);
-        functions.Add<string, string>("substring(text, text) text", ExtractFirstGroup);
         functions.Define(
-            "regexp_count(text, text) int4", (_, values) => FindMatches(values, flagsIndex: 2, findAll: true).Count());
+            "regexp_substr(text, text) text",
+            (call, values) => FindMatches(call, values, flagsIndex: 2).FirstOrDefault()?.GetValue(0));
+        functions.Define("substring(text, text) text", (call, values) => FindGroups(call, values).FirstOrDefault()?[0]);
+        functions.Define(
+            "regexp_count(text, text) int4",
+            (call, values) => FindMatches(call, values, flagsIndex: 2, findAll: true).Count());
         foreach (var flags in new[] { "", ", text" })
         {
+            functions.Define($"regexp_like(text, text{flags}) bool", (_, values) => HasMatch(values));
             functions.Define(
-                $"regexp_like(text, text{flags}) bool", (_, values) => FindMatches(values, flagsIndex: 2).Any());
-            functions.Define(
-                $"regexp_match(text, text{flags}) text[]",
-                (_, values) => FindMatches(values, flagsIndex: 2).Select(GetCapturedGroups).FirstOrDefault());
+                $"regexp_match(text, text{flags}) text[]", (call, values) => FindGroups(call, values).FirstOrDefault());
             functions.Define(
                 $"regexp_matches(text, text{flags}) setof text[]",
-                (_, values) => FindMatches(values, flagsIndex: 2).Select(GetCapturedGroups).ToList<object?>());
-            functions.Define($"regexp_replace(text, text, text{flags}) text", (_, values) => ReplaceMatches(values));
-            functions.Define($"regexp_split_to_array(text, text{flags}) text[]", (_, values) => SplitAtMatches(values));
-            functions.Define(
-                $"regexp_split_to_table(text, text{flags}) setof text", (_, values) => SplitAtMatches(values));
+                (call, values) => FindGroups(call, values).ToList<object?>());
+            functions.Define($"regexp_replace(text, text, text{flags}) text", ReplaceMatches);
+            functions.Define($"regexp_split_to_array(text, text{flags}) text[]", SplitAtMatches);
+            functions.Define($"regexp_split_to_table(text, text{flags}) setof text", SplitAtMatches);
         }
+    }
+
+    private static bool HasMatch(object?[] values)
+    {
+        var pattern = (string)values[1]!;
+        var flags = (string?)values.ElementAtOrDefault(2) ?? "";
+        var regex = PgPatterns.GetRegex(pattern, flags.Replace("g", "", StringComparison.Ordinal));
+        return regex.IsMatch(Allocations.ReserveRegexStack((string)values[0]!, pattern));
     }
 
     /// <summary>
     /// Matches the pattern (second argument) against the text (first argument). Returns only the first match, unless
     /// <paramref name="findAll"/> or the flag g is set.
     /// </summary>
-    private static IEnumerable<Match> FindMatches(object?[] values, int flagsIndex, bool findAll = false)
+    private static IEnumerable<PatternMatch> FindMatches(
+        PgCall call, object?[] values, int flagsIndex, bool findAll = false)
     {
         var flags = (string?)values.ElementAtOrDefault(flagsIndex) ?? "";
-        var text = (string)values[0]!;
-        var pattern = (string)values[1]!;
-        var regex = PgPatterns.GetRegex(pattern, flags.Replace("g", "", StringComparison.Ordinal));
-        var matches = regex.Matches(Allocations.ReserveRegexStack(text, pattern));
+        var modeFlags = flags.Replace("g", "", StringComparison.Ordinal);
+        var matches = PgPatterns.FindMatches((string)values[0]!, (string)values[1]!, modeFlags, call.Context.Session);
         var isGlobal = findAll || flags.Contains('g', StringComparison.Ordinal);
-        return Allocations.ReserveMatches(matches).Take(isGlobal ? int.MaxValue : 1);
+        return matches.Take(isGlobal ? int.MaxValue : 1);
     }
 
-    private static Match? FindFirstMatch(string text, string pattern)
-    {
-        var match = PgPatterns.GetRegex(pattern).Match(Allocations.ReserveRegexStack(text, pattern));
-        return match.Success ? Allocations.ReserveMatch(match) : null;
-    }
+    private static IEnumerable<List<object?>> FindGroups(PgCall call, object?[] values) =>
+        FindMatches(call, values, flagsIndex: 2).Select(GetCapturedGroups);
 
     /// <returns>The whole match if the pattern has no groups.</returns>
-    private static string? ExtractFirstGroup(string text, string pattern)
+    private static List<object?> GetCapturedGroups(PatternMatch match)
     {
-        if (FindFirstMatch(text, pattern) is not { } match)
+        if (match.Groups.Length == 1)
         {
-            return null;
+            return [match.GetValue(0)];
         }
 
-        var group = match.Groups.Count == 1 ? match : match.Groups[1];
-        return group.Success ? group.Value : null;
+        return [.. Enumerable.Range(1, match.Groups.Length - 1).Select(match.GetValue)];
     }
 
-    /// <returns>The whole match if the pattern has no groups.</returns>
-    private static List<object?> GetCapturedGroups(Match match)
-    {
-        if (match.Groups.Count == 1)
-        {
-            return [match.Value];
-        }
-
-        return [.. match.Groups.Values.Skip(1).Select(group => group.Success ? group.Value : null)];
-    }
-
-    private static string ReplaceMatches(object?[] values)
+    private static string ReplaceMatches(PgCall call, object?[] values)
     {
         var text = (string)values[0]!;
         var replacement = (string)values[2]!;
         var result = new StringBuilder();
         var end = 0;
-        foreach (var match in FindMatches(values, flagsIndex: 3))
+        foreach (var match in FindMatches(call, values, flagsIndex: 3))
         {
-            result.Append(text, end, match.Index - end);
+            result.Append(text, end, match.Start - end);
             for (var i = 0; i < replacement.Length; i++)
             {
                 var part = replacement.AsSpan(i, 1);
@@ -112,9 +103,9 @@ internal static class PgPatternFunctions
                     i++;
                     part = replacement[i] switch
                     {
-                        '&' => match.ValueSpan,
+                        '&' => match.GetSpan(0),
                         '\\' => @"\",
-                        var digit => match.Groups[digit - '0'].ValueSpan,
+                        var digit => match.GetSpan(digit - '0'),
                     };
                 }
 
@@ -122,7 +113,7 @@ internal static class PgPatternFunctions
                 result.Append(part);
             }
 
-            end = match.Index + match.Length;
+            end = match.End;
         }
 
         return result.Append(text.AsSpan(end)).ToString();
@@ -132,18 +123,18 @@ internal static class PgPatternFunctions
     /// Splits the text at each match. Empty matches are ignored at either end of the text and directly after another
     /// match.
     /// </summary>
-    private static List<object?> SplitAtMatches(object?[] values)
+    private static List<object?> SplitAtMatches(PgCall call, object?[] values)
     {
         var text = (string)values[0]!;
         var parts = new List<object?>();
         var end = 0;
-        foreach (var match in FindMatches(values, flagsIndex: 2, findAll: true))
+        foreach (var match in FindMatches(call, values, flagsIndex: 2, findAll: true))
         {
-            var isInsidePart = match.Index > end && match.Index < text.Length;
-            if (match.Length > 0 || isInsidePart)
+            var isInsidePart = match.Start > end && match.Start < text.Length;
+            if (match.End > match.Start || isInsidePart)
             {
-                parts.Add(text[end..match.Index]);
-                end = match.Index + match.Length;
+                parts.Add(text[end..match.Start]);
+                end = match.End;
             }
         }
 

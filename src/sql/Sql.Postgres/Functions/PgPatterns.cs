@@ -1,6 +1,7 @@
 using System.Text;
 using Milena.Patterns;
 using Milena.Sql.Functions;
+using Milena.Sql.Postgres.Regexes;
 
 namespace Milena.Sql.Postgres.Functions;
 
@@ -33,43 +34,28 @@ internal static class PgPatterns
     /// <summary>
     /// The cache key is one character for the case mode, one for the newline mode, and then the pattern.
     /// </summary>
-    private static readonly Cache<RegularExpression> CompiledPatterns = new(CompilePattern);
+    private static readonly Cache<RegularExpression> CompiledPatterns = new(key => CompilePattern(key, anchor: ""));
+    private static readonly Cache<RegularExpression> AnchoredAtoms = new(key => CompilePattern(key, anchor: @"\G"));
+    private static readonly Cache<PatternTree?> Trees = new(ParsePattern);
 
+    /// <summary>The expression that tells whether a text matches, but not which part of it.</summary>
     /// <exception cref="SqlException">The pattern or a flag is invalid.</exception>
-    public static RegularExpression GetRegex(string pattern, string flags = "")
+    public static RegularExpression GetRegex(string pattern, string flags = "") =>
+        CompiledPatterns.Get(CreateCacheKey(pattern, flags));
+
+    /// <summary>Finds the matches that do not overlap, lazily and from the left.</summary>
+    /// <exception cref="SqlException">The pattern or a flag is invalid.</exception>
+    public static IEnumerable<PatternMatch> FindMatches(string text, string pattern, string flags, IPgSession session)
     {
-        // Options may be embedded at the start, as in (?i)abc.
-        var optionsEnd = pattern is ['(', '?', >= 'a' and <= 'z', ..]
-            ? pattern.IndexOf(')', StringComparison.Ordinal)
-            : -1;
-        if (optionsEnd > 0)
+        var key = CreateCacheKey(pattern, flags);
+        var expression = CompiledPatterns.Get(key);
+        Allocations.ReserveRegexStack(text, pattern);
+        if (session.HasRelease04Semantics || Trees.Get(key) is not { } tree)
         {
-            flags += pattern[2..optionsEnd];
-            pattern = pattern[(optionsEnd + 1)..];
+            return Allocations.ReserveMatches(expression.Matches(text)).Select(match => PatternMatch.Of(text, match));
         }
 
-        // PostgreSQL's defaults: c is case-sensitive, and s treats a newline as an ordinary character.
-        var caseMode = 'c';
-        var newlineMode = 's';
-        foreach (var flag in flags)
-        {
-            switch (flag)
-            {
-                case 'i' or 'c':
-                    caseMode = flag;
-                    break;
-                case 'n' or 'm':
-                    newlineMode = 'n';
-                    break;
-                case 's' or 'p' or 'w':
-                    newlineMode = flag;
-                    break;
-                default:
-                    throw SqlError.Of(SqlError.InvalidParameterValue, $"invalid regular expression option: \"{flag}\"");
-            }
-        }
-
-        return CompiledPatterns.Get($"{caseMode}{newlineMode}{pattern}");
+        return new PatternSearch(text, tree).FindMatches(expression);
     }
 
     /// <summary>
@@ -188,7 +174,49 @@ internal static class PgPatterns
         return result.Append(")$").ToString();
     }
 
-    private static RegularExpression CompilePattern(string key)
+    private static string CreateCacheKey(string pattern, string flags)
+    {
+        // Options may be embedded at the start, as in (?i)abc.
+        var optionsEnd = pattern is ['(', '?', >= 'a' and <= 'z', ..]
+            ? pattern.IndexOf(')', StringComparison.Ordinal)
+            : -1;
+        if (optionsEnd > 0)
+        {
+            flags += pattern[2..optionsEnd];
+            pattern = pattern[(optionsEnd + 1)..];
+        }
+
+        // PostgreSQL's defaults: c is case-sensitive, and s treats a newline as an ordinary character.
+        var caseMode = 'c';
+        var newlineMode = 's';
+        foreach (var flag in flags)
+        {
+            switch (flag)
+            {
+                case 'i' or 'c':
+                    caseMode = flag;
+                    break;
+                case 'n' or 'm':
+                    newlineMode = 'n';
+                    break;
+                case 's' or 'p' or 'w':
+                    newlineMode = flag;
+                    break;
+                default:
+                    throw SqlError.Of(SqlError.InvalidParameterValue, $"invalid regular expression option: \"{flag}\"");
+            }
+        }
+
+        return $"{caseMode}{newlineMode}{pattern}";
+    }
+
+    private static PatternTree? ParsePattern(string key)
+    {
+        var modes = key[..2];
+        return new PatternParser(key[2..]).Parse(atom => AnchoredAtoms.Get(modes + atom));
+    }
+
+    private static RegularExpression CompilePattern(string key, string anchor)
     {
         try
         {
@@ -201,8 +229,8 @@ internal static class PgPatterns
             var ignoreCase = key[0] == 'i' ? "(?i)" : "";
             var dotAll = newlineMode is 's' or 'w' ? "(?s)" : "";
             var multiline = newlineMode is 'n' or 'w' ? "(?m)" : "";
-            return new RegularExpression(
-                ignoreCase + dotAll + multiline + TranslateToJavaSyntax(key[2..], newlineMode), RegexDialect.Java);
+            var translation = TranslateToJavaSyntax(key[2..], newlineMode);
+            return new RegularExpression(ignoreCase + dotAll + multiline + anchor + translation, RegexDialect.Java);
         }
         catch (FormatException e)
         {

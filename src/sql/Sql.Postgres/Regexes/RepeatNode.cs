@@ -1,0 +1,70 @@
+namespace Milena.Sql.Postgres.Regexes;
+
+/// <summary>A part with a quantifier. Its groups have the text of the last repetition.</summary>
+/// <param name="max">Null for no limit.</param>
+internal sealed class RepeatNode(PatternNode item, int min, int? max, Preference preference)
+    : PatternNode(preference, item.HasGroups)
+{
+    public override List<int> Advance(List<int> positions, Scan scan)
+    {
+        for (var count = 0; count < min && positions.Count > 0; count++)
+        {
+            scan.Search.CountSteps(1);
+            positions = item.Advance(positions, scan);
+        }
+
+        // A position is first reached with the fewest repetitions, so a later visit cannot lead further.
+        var reached = new HashSet<int>(positions);
+        Predicate<int> addIfNew = reached.Add;
+        for (var count = min; count < (max ?? int.MaxValue) && positions.Count > 0; count++)
+        {
+            positions = item.Advance(positions, scan).FindAll(addIfNew);
+            scan.Search.ReservePositions(reached.Count);
+        }
+
+        return [.. reached];
+    }
+
+    protected override void Capture(int start, int end, PatternSearch search)
+    {
+        if (min > 0)
+        {
+            // The earlier repetitions choose their length together.
+            var earlier = new RepeatNode(item, min - 1, max - 1, Preference);
+            var lastStarts = item.Advance([end], Scan.Backward(search, start));
+            item.CaptureGroups(earlier.ChooseEnd(start, lastStarts, Scan.Forward(search, end)), end, search);
+        }
+        else if (start < end)
+        {
+            item.CaptureGroups(FindLastStart(start, end, search), end, search);
+        }
+        else if (max != 0 && item.Preference != Preference.Shortest && item.Matches(start, end, search))
+        {
+            item.CaptureGroups(start, end, search);
+        }
+    }
+
+    /// <summary>Lets each repetition choose a length other than zero, from the left.</summary>
+    private int FindLastStart(int start, int end, PatternSearch search)
+    {
+        HashSet<int>? restStarts = null;
+        var position = start;
+        for (var count = 1; ; count++)
+        {
+            if (restStarts is null || max is not null)
+            {
+                var rest = new RepeatNode(item, min: 0, max - count, Preference);
+                restStarts = [.. rest.Advance([end], Scan.Backward(search, position))];
+            }
+
+            var ends = item.Advance([position], Scan.Forward(search, end));
+            var next = item.Choose(ends.Where(candidate => candidate > position && restStarts.Contains(candidate)));
+            if (next == end)
+            {
+                return position;
+            }
+
+            position = next;
+        }
+    }
+}
