@@ -67,7 +67,7 @@ internal static class PgPatternFunctions
     {
         var flags = (string?)values.ElementAtOrDefault(flagsIndex) ?? "";
         var modeFlags = flags.Replace("g", "", StringComparison.Ordinal);
-        var matches = PgPatterns.FindMatches((string)values[0]!, (string)values[1]!, modeFlags, call.Context.Session);
+        var matches = PgPatterns.FindMatches((string)values[0]!, (string)values[1]!, modeFlags, call.Context);
         var isGlobal = findAll || flags.Contains('g', StringComparison.Ordinal);
         return matches.Take(isGlobal ? int.MaxValue : 1);
     }

@@ -45,17 +45,20 @@ internal static class PgPatterns
 
     /// <summary>Finds the matches that do not overlap, lazily and from the left.</summary>
     /// <exception cref="SqlException">The pattern or a flag is invalid.</exception>
-    public static IEnumerable<PatternMatch> FindMatches(string text, string pattern, string flags, IPgSession session)
+    public static IEnumerable<PatternMatch> FindMatches(string text, string pattern, string flags, PgContext context)
     {
         var key = CreateCacheKey(pattern, flags);
         var expression = CompiledPatterns.Get(key);
         Allocations.ReserveRegexStack(text, pattern);
-        if (session.HasRelease04Semantics || Trees.Get(key) is not { } tree)
+        if (context.Session.HasRelease04Semantics)
         {
-            return Allocations.ReserveMatches(expression.Matches(text)).Select(match => PatternMatch.Of(text, match));
+            return FindFirstChoices(text, expression);
         }
 
-        return new PatternSearch(text, tree).FindMatches(expression);
+        var matches = Trees.Get(key) is { } tree
+            ? new PatternSearch(text, tree, context.Cancellation).FindMatches(expression)
+            : FindFirstChoices(text, expression);
+        return matches.Where(match => !match.SplitsCharacter);
     }
 
     /// <summary>
@@ -173,6 +176,10 @@ internal static class PgPatterns
 
         return result.Append(")$").ToString();
     }
+
+    /// <summary>The matches of .NET's engine, which takes the first choice that succeeds.</summary>
+    private static IEnumerable<PatternMatch> FindFirstChoices(string text, RegularExpression expression) =>
+        Allocations.ReserveMatches(expression.Matches(text)).Select(match => PatternMatch.Of(text, match));
 
     private static string CreateCacheKey(string pattern, string flags)
     {

@@ -10,6 +10,9 @@ internal sealed record PatternMatch(string Text, Range?[] Groups)
 
     public int End => Groups[0]!.Value.End.Value;
 
+    /// <summary>.NET's engine also finds empty matches between the halves of a surrogate pair.</summary>
+    public bool SplitsCharacter => Start == End && Start > 0 && char.IsSurrogatePair(Text, Start - 1);
+
     public static PatternMatch Of(string text, Match match)
     {
         var groups = new Range?[match.Groups.Count];

@@ -53,26 +53,52 @@ internal sealed class CharacterNode(string atom) : PatternNode(Preference.None, 
 
     public override List<int> Advance(List<int> positions, Scan scan)
     {
-        var search = scan.Search;
-        search.CountSteps(positions.Count + 1);
+        scan.Search.CountSteps(positions.Count + 1);
         var reached = new List<int>();
         foreach (var position in positions)
         {
-            if (scan.IsBackward && position > scan.Limit)
+            if (FindNextPosition(position, scan) is { } next)
             {
-                var previous = position - search.GetCharacterLength(position - 2);
-                if (Accepts(previous, search))
-                {
-                    reached.Add(previous);
-                }
-            }
-            else if (!scan.IsBackward && position < scan.Limit && Accepts(position, search))
-            {
-                reached.Add(position + search.GetCharacterLength(position));
+                reached.Add(next);
             }
         }
 
         return reached;
+    }
+
+    /// <summary>As <see cref="Advance"/>, for any number of such characters. It reads each character once.</summary>
+    public List<int> AdvanceRepeatedly(List<int> positions, Scan scan)
+    {
+        var direction = scan.IsBackward ? -1 : 1;
+        var reached = new List<int>();
+        foreach (var start in positions.OrderBy(position => position * direction))
+        {
+            var isInLastRun = reached.Count > 0 && start * direction <= reached[^1] * direction;
+            int? next = isInLastRun ? null : start;
+            while (next is { } position)
+            {
+                reached.Add(position);
+                scan.Search.CountSteps(1);
+                scan.Search.ReservePositions(reached.Count);
+                next = FindNextPosition(position, scan);
+            }
+        }
+
+        return reached;
+    }
+
+    /// <returns>Null if the scan is at its limit, or the character there does not match.</returns>
+    private int? FindNextPosition(int position, Scan scan)
+    {
+        var search = scan.Search;
+        if (scan.IsBackward)
+        {
+            var previous = position - search.GetCharacterLength(position - 2);
+            return position > scan.Limit && Accepts(previous, search) ? previous : null;
+        }
+
+        var isMatch = position < scan.Limit && Accepts(position, search);
+        return isMatch ? position + search.GetCharacterLength(position) : null;
     }
 
     private bool Accepts(int position, PatternSearch search)

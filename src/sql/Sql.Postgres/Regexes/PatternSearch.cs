@@ -1,3 +1,4 @@
+using System.Diagnostics;
 using System.Text.RegularExpressions;
 using Milena.Patterns;
 
@@ -8,16 +9,20 @@ namespace Milena.Sql.Postgres.Regexes;
 /// .NET's engine finds where a match starts, but ends it at the first choice that succeeds. So the pattern's tree then
 /// lists all possible ends, takes the longest or shortest, and divides that match among the groups.
 /// </remarks>
-internal sealed class PatternSearch(string text, PatternTree tree)
+internal sealed class PatternSearch(string text, PatternTree tree, CancellationToken cancellation)
 {
     /// <summary>The limit for one match. It is about a second's work, and the same on each node.</summary>
     private const long MaxSteps = 20_000_000;
 
     /// <summary>Covers a position in the growing sets and lists of a few nodes.</summary>
-    private const int BytesPerPosition = 128;
+    private const int BytesPerPosition = 64;
+
+    /// <summary>The limit for the look-arounds of one match. Each is one step, however long it takes.</summary>
+    private static readonly TimeSpan MaxLookAroundTime = TimeSpan.FromSeconds(2);
 
     private readonly Dictionary<string, Regex> _regexesByAtom = [];
     private long _steps;
+    private TimeSpan _lookAroundTime;
     private int _reservedPositions;
 
     public string Text => text;
@@ -47,7 +52,8 @@ internal sealed class PatternSearch(string text, PatternTree tree)
             _regexesByAtom[atom] = regex;
         }
 
-        return regex.IsMatch(text, position);
+        var isLookAround = atom.StartsWith('(');
+        return isLookAround ? MatchLookAround(regex, position) : regex.IsMatch(text, position);
     }
 
     /// <summary>2 for a surrogate pair; otherwise 1, also outside of the text.</summary>
@@ -56,6 +62,7 @@ internal sealed class PatternSearch(string text, PatternTree tree)
 
     public void CountSteps(int count)
     {
+        cancellation.ThrowIfCancellationRequested();
         _steps += count;
         if (_steps > MaxSteps)
         {
@@ -73,9 +80,24 @@ internal sealed class PatternSearch(string text, PatternTree tree)
         }
     }
 
+    private bool MatchLookAround(Regex regex, int position)
+    {
+        cancellation.ThrowIfCancellationRequested();
+        if (_lookAroundTime > MaxLookAroundTime)
+        {
+            throw new RegexMatchTimeoutException();
+        }
+
+        var startedAt = Stopwatch.GetTimestamp();
+        var isMatch = regex.IsMatch(text, position);
+        _lookAroundTime += Stopwatch.GetElapsedTime(startedAt);
+        return isMatch;
+    }
+
     private PatternMatch ChooseMatch(Match candidate)
     {
         _steps = 0;
+        _lookAroundTime = TimeSpan.Zero;
         var start = candidate.Index;
         var candidateEnd = start + candidate.Length;
         var limit = tree.Root.Preference == Preference.Shortest ? candidateEnd : text.Length;

@@ -13,7 +13,13 @@ internal sealed class RepeatNode(PatternNode item, int min, int? max, Preference
             positions = item.Advance(positions, scan);
         }
 
+        if (item is CharacterNode character && max is null)
+        {
+            return character.AdvanceRepeatedly(positions, scan);
+        }
+
         // A position is first reached with the fewest repetitions, so a later visit cannot lead further.
+        scan.Search.CountSteps(positions.Count + 1);
         var reached = new HashSet<int>(positions);
         Predicate<int> addIfNew = reached.Add;
         for (var count = min; count < (max ?? int.MaxValue) && positions.Count > 0; count++)
@@ -57,14 +63,31 @@ internal sealed class RepeatNode(PatternNode item, int min, int? max, Preference
                 restStarts = [.. rest.Advance([end], Scan.Backward(search, position))];
             }
 
-            var ends = item.Advance([position], Scan.Forward(search, end));
-            var next = item.Choose(ends.Where(candidate => candidate > position && restStarts.Contains(candidate)));
+            var next = ChooseRepetitionEnd(position, end, restStarts, search);
             if (next == end)
             {
                 return position;
             }
 
             position = next;
+        }
+    }
+
+    private int ChooseRepetitionEnd(int start, int end, HashSet<int> restStarts, PatternSearch search)
+    {
+        // If each repetition of (.*?,) read the whole rest, the time would be quadratic. So its range grows by steps.
+        var length = item.Preference == Preference.Shortest ? 1 : end - start;
+        while (true)
+        {
+            var limit = Math.Min(start + length, end);
+            var ends = item.Advance([start], Scan.Forward(search, limit))
+                .FindAll(candidate => candidate > start && restStarts.Contains(candidate));
+            if (ends.Count > 0 || limit == end)
+            {
+                return item.Choose(ends);
+            }
+
+            length *= 2;
         }
     }
 }

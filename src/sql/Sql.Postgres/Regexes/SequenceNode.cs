@@ -41,6 +41,7 @@ internal sealed class SequenceNode(List<PatternNode> items)
 
     public override List<int> Advance(List<int> positions, Scan scan)
     {
+        scan.Search.CountSteps(1);
         for (var i = 0; i < items.Count && positions.Count > 0; i++)
         {
             var item = scan.IsBackward ? items[^(i + 1)] : items[i];

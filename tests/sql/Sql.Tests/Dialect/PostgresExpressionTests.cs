@@ -105,6 +105,14 @@ public sealed class PostgresExpressionTests
     public void The_longest_allowed_operator_chain_is_evaluated(string first, string result) =>
         Assert.Equal(result, Evaluate(first + string.Concat(Enumerable.Repeat(" + 1", 1999)), new Session()));
 
+    [Theory]
+    [InlineData("repeat('a', 100000)", "(?:a|b).*(?:(?:)*){100000}")]
+    [InlineData("repeat(repeat('a', 25) || 'c', 20000)", "a|(?:(?!(?:a|aa)+b).)*")]
+    public void A_match_ends_although_only_its_longer_choices_are_slow(string text, string pattern)
+    {
+        Assert.Equal("error 2201B", Evaluate($"substring({text} from '{pattern}')", new Session()));
+    }
+
     [Fact]
     public void Statements_are_split_at_semicolons_outside_of_strings_and_comments() =>
         Assert.Equal(
