@@ -20,6 +20,7 @@ internal sealed class TextTable
     private readonly IReadOnlyList<bool> _isNumericColumn;
     private readonly int[] _widths;
     private readonly bool _wrapsLongValues;
+    private readonly bool _hasWidthLimit;
 
     /// <param name="areNumbers">Which columns are right-aligned.</param>
     /// <param name="sample">Rows whose values should fit.</param>
@@ -37,6 +38,7 @@ internal sealed class TextTable
         _headers = headers;
         _isNumericColumn = areNumbers;
         _wrapsLongValues = settings.Wraps;
+        _hasWidthLimit = settings.ColumnWidth > 0 || width < int.MaxValue;
         _widths = [.. headers.Select((header, column) => MeasureColumn(header, sample, column))];
         if (settings.ColumnWidth > 0)
         {
@@ -63,7 +65,7 @@ internal sealed class TextTable
 
     private string FormatRow(IReadOnlyList<string> values, bool isHead)
     {
-        var cells = values.Select((value, column) => WrapText(SafeText.Line(value), _widths[column])).ToArray();
+        var cells = values.Select((value, column) => WrapCell(SafeText.Line(value), column)).ToArray();
         var lines = _wrapsLongValues || isHead ? cells.Max(cell => cell.Count) : 1;
         var text = new StringBuilder();
         for (var line = 0; line < lines; line++)
@@ -100,6 +102,9 @@ internal sealed class TextTable
 
         return text.ToString();
     }
+
+    /// <summary>In a file or pipe, a value that is longer than those of the sample overflows its column.</summary>
+    private List<string> WrapCell(string text, int column) => _hasWidthLimit ? WrapText(text, _widths[column]) : [text];
 
     /// <summary>Splits a string into parts no wider than a column, never within a character.</summary>
     private static List<string> WrapText(string text, int width)

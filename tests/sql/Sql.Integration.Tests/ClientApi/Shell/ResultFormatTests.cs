@@ -73,6 +73,15 @@ public sealed class ResultFormatTests : ShellTest
     }
 
     [Fact]
+    public void In_a_pipe_a_later_and_longer_value_stays_on_one_line()
+    {
+        var table = new TextTable(
+            ["TITLE", "SOLD"], [false, true], [["Emma", "2"]], int.MaxValue, fills: true, new TableSettings());
+
+        Assert.Equal(" Ulysses |    1", table.FormatRow(["Ulysses", "1"]));
+    }
+
+    [Fact]
     public async Task Output_can_be_JSON_lines_or_CSV()
     {
         Assert.Equal(0, await RunAsync("--output", "json", "-e", "SELECT * FROM widgets"));
