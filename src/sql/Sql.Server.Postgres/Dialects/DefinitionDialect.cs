@@ -34,7 +34,7 @@ internal sealed class DefinitionDialect(ClientSession session)
     {
         if (_dialect == DialectSetting.Ksql)
         {
-            return new(ParseAsOverHttp(text));
+            return AddViewNotice(ParseAsOverHttp(text));
         }
 
         if (Validation.FindError(() => PostgresViews.Instance.ReadTableAs(text)) is { } postgresError)
@@ -87,7 +87,7 @@ internal sealed class DefinitionDialect(ClientSession session)
     {
         if (FindKsqlSyntax(statement) is not { } reason)
         {
-            return new(statement);
+            return AddViewNotice(statement);
         }
 
         if (_dialect == DialectSetting.Postgres)
@@ -96,6 +96,18 @@ internal sealed class DefinitionDialect(ClientSession session)
         }
 
         return new(statement, DialectNotices.DescribeKsql(reason));
+    }
+
+    /// <summary>One cast gives a statement of ksqlDB PostgreSQL's dialect, and so changes its joins.</summary>
+    private DialectChoice<Statement> AddViewNotice(Statement statement)
+    {
+        if (statement is CreateView { Query.IsPostgres: true, IsMaterializedView: false, IsPostgresTable: false } view
+            && _dialect != DialectSetting.Postgres)
+        {
+            return new(statement, Api.ViewWarnings.Describe(view.Query));
+        }
+
+        return new(statement);
     }
 
     /// <summary>A table keeps its dialect.</summary>

@@ -37,9 +37,14 @@ internal sealed class PushDialect(ClientSession session, PgContext context)
         }
 
         // The columns of a materialized view keep their types only in PostgreSQL's dialect.
-        if (dialect == DialectSetting.Postgres || query.IsPostgres || ReadsPostgresRelation(parsed))
+        if (dialect == DialectSetting.Postgres || ReadsPostgresRelation(parsed))
         {
             return new(PushTexts.BindForPostgres(text, unbound, session, context));
+        }
+
+        if (query.IsPostgres)
+        {
+            return new(PushTexts.BindForPostgres(text, unbound, session, context), Api.ViewWarnings.Describe(query));
         }
 
         if (dialect == DialectSetting.Ksql)

@@ -74,6 +74,15 @@ internal sealed class DropWarnings(HttpContext context, DropCounter dropped, Rea
         writer.WriteEndObject();
     }
 
+    /// <summary>Writes a <see cref="RowStream.Notice"/> as a warning, for a connection that has no headers.</summary>
+    public static void WriteNotice(Utf8JsonWriter writer, string notice)
+    {
+        writer.WriteStartObject();
+        writer.WriteString("warning", notice);
+        writer.WriteNumber(DropJson.Member, 0);
+        writer.WriteEndObject();
+    }
+
     /// <summary>Passes the rows on, and sends the warnings that are due before a row or while it is awaited.</summary>
     public async IAsyncEnumerable<ResultRow> InterleaveAsync(
         IAsyncEnumerable<ResultRow> rows,

@@ -80,6 +80,11 @@ internal sealed class SocketEndpoint(QueryEndpoint queries)
         WebSocket socket, RowStream stream, DropWarnings warnings, CancellationToken cancellation)
     {
         await SendJsonAsync(socket, writer => WriteColumns(writer, stream), cancellation);
+        if (warnings.AreEnabled && stream.Notice is { } notice)
+        {
+            await SendJsonAsync(socket, writer => DropWarnings.WriteNotice(writer, notice), cancellation);
+        }
+
         var encoding = new RowEncoding(stream.Columns.Select(column => column.Type));
         var count = 0L;
         var rows =

@@ -20,7 +20,7 @@ internal static class ViewWarnings
         _ => null,
     };
 
-    private static string Describe(ViewQuery query)
+    public static string Describe(ViewQuery query)
     {
         if (!query.IsPostgres)
         {

@@ -126,6 +126,24 @@ public sealed class PushQueryTests(BrokerFixture broker) : IClassFixture<BrokerF
         Assert.Equal((WebSocketCloseStatus.NormalClosure, "done"), (socket.CloseStatus, socket.CloseStatusDescription));
     }
 
+    [Theory]
+    [InlineData("true", "{\"warning\":\"The query runs as a view")]
+    [InlineData("false", "{\"row\":")]
+    public async Task A_WebSocket_client_that_takes_warnings_learns_that_its_query_runs_as_a_view(
+        string takesWarnings, string secondMessage)
+    {
+        await using var sql = await StartAsync($"socket_{takesWarnings}");
+        using var socket = new ClientWebSocket();
+        var request = Uri.EscapeDataString("""{"ksql":"SELECT amount::text FROM sales EMIT CHANGES LIMIT 1;"}""");
+        await socket.ConnectAsync(
+            new Uri($"ws://{sql.Address.Authority}/ws/query?request={request}&warnings={takesWarnings}"),
+            CancellationToken.None);
+        await ReceiveMessageAsync(socket);
+        await sql.RunAsync("INSERT INTO sales VALUES (1, 'tea', 5);");
+
+        Assert.StartsWith(secondMessage, await ReceiveMessageAsync(socket), StringComparison.Ordinal);
+    }
+
     [Fact]
     public async Task Inserted_rows_are_acknowledged_until_one_is_wrong()
     {

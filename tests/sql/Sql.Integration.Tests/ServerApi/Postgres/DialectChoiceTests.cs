@@ -95,6 +95,7 @@ public sealed class DialectChoiceTests(PostgresInTest server) : IAsyncLifetime
     [InlineData($"CREATE TABLE x WITH (VALUE_FORMAT='AVRO') AS {Sums}", "ksqlDB's options", null)]
     [InlineData($"CREATE OR REPLACE TABLE x AS {Sums}", "OR REPLACE", null)]
     [InlineData("CREATE STREAM x AS SELECT * FROM choice_gifts", "CREATE STREAM", null)]
+    [InlineData("CREATE STREAM x AS SELECT cents::text FROM choice_gifts", "runs as a view", "JSON JSON")]
     [InlineData("INSERT INTO choice_gifts SELECT * FROM choice_gifts EMIT CHANGES", "INSERT with EMIT", null)]
     public async Task A_definition_keeps_the_dialect_of_ksqlDB_only_if_it_needs_it(
         string statement, string notice, string? postgresFormats)
@@ -114,6 +115,7 @@ public sealed class DialectChoiceTests(PostgresInTest server) : IAsyncLifetime
     [InlineData("SELECT * FROM \"choice_gifts\"", "giver text|cents integer", "PostgreSQL's dialect")]
     [InlineData("SELECT sum(cents) AS total FROM choice_gifts", "total integer", "rowdiff")]
     [InlineData("SELECT rowtime FROM choice_gifts", "rowtime bigint", "no system column rowtime")]
+    [InlineData("SELECT cents::text FROM choice_gifts", "cents text", "runs as a view")]
     [InlineData("SELECT `GIVER` FROM choice_gifts", "giver text", "ksqlDB's syntax")]
     public async Task A_push_query_keeps_the_dialect_of_ksqlDB_only_if_it_needs_it(
         string query, string columns, string notice)
