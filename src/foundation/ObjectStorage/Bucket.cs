@@ -1,3 +1,4 @@
+using System.Collections.ObjectModel;
 using System.Net;
 
 namespace Milena.ObjectStorage;
@@ -11,6 +12,8 @@ public abstract class Bucket : IDisposable
 {
     /// <summary><see cref="PutAsync"/> sends larger objects in parts of this size. S3 allows 10,000 parts.</summary>
     public const int PartBytes = 8 << 20;
+
+    private static readonly ReadOnlyDictionary<string, string> NoMetadata = ReadOnlyDictionary<string, string>.Empty;
 
     private readonly BucketSettings _settings;
 
@@ -57,7 +60,15 @@ public abstract class Bucket : IDisposable
     /// <param name="partBytes">At least <see cref="ObjectUpload.MinPartBytes"/>.</param>
     /// <param name="expectedBytes">A guess of the length, which sizes the first buffer.</param>
     public ObjectUpload Upload(string name, int partBytes, long expectedBytes = 0) =>
-        new(this, GetKey(name), FitPart(partBytes), expectedBytes);
+        Upload(name, partBytes, expectedBytes, NoMetadata);
+
+    /// <summary>Begins an object that has metadata, which <see cref="CopyWithMetadataAsync"/> returns.</summary>
+    /// <param name="metadata">
+    /// All stores accept names of lowercase letters and values of printable ASCII, with 2 KB in total.
+    /// </param>
+    public ObjectUpload Upload(
+        string name, int partBytes, long expectedBytes, IReadOnlyDictionary<string, string> metadata) =>
+        new(this, GetKey(name), FitPart(partBytes), expectedBytes, metadata);
 
     /// <summary>
     /// Removes the parts of an object that a crash left incomplete. Only S3 needs it: the other stores remove them
@@ -96,14 +107,18 @@ public abstract class Bucket : IDisposable
     public async Task<string> CopyToAsync(string name, Stream destination, CancellationToken cancellation)
     {
         using var response = await GetAsync(GetKey(name), range: null, cancellation).ConfigureAwait(false);
-        return await ReadBodyAsync(
-            response,
-            async stop =>
-            {
-                await response.Body.CopyToAsync(destination, stop).ConfigureAwait(false);
-                return response.Tag;
-            },
-            cancellation).ConfigureAwait(false);
+        return await CopyBodyAsync(response, destination, cancellation).ConfigureAwait(false);
+    }
+
+    /// <summary>Copies an object like <see cref="CopyToAsync"/>.</summary>
+    /// <returns>The metadata of the version that was copied.</returns>
+    /// <exception cref="FileNotFoundException">There is no such object, or that version is gone.</exception>
+    public async Task<IReadOnlyDictionary<string, string>> CopyWithMetadataAsync(
+        string name, Stream destination, CancellationToken cancellation)
+    {
+        using var response = await GetAsync(GetKey(name), range: null, cancellation).ConfigureAwait(false);
+        await CopyBodyAsync(response, destination, cancellation).ConfigureAwait(false);
+        return await ReadMetadataAsync(GetKey(name), response, cancellation).ConfigureAwait(false);
     }
 
     /// <summary>Reads a small object whole.</summary>
@@ -140,11 +155,12 @@ public abstract class Bucket : IDisposable
 
         try
         {
-            await PutWholeAsync(GetKey(name), bytes, new Condition(before?.Tag), cancellation).ConfigureAwait(false);
+            await PutWholeAsync(GetKey(name), bytes, NoMetadata, new Condition(before?.Tag), cancellation)
+                .ConfigureAwait(false);
         }
         catch (StoreException e) when (e.Status == HttpStatusCode.NotImplemented)
         {
-            await PutWholeAsync(GetKey(name), bytes, condition: null, cancellation).ConfigureAwait(false);
+            await PutWholeAsync(GetKey(name), bytes, NoMetadata, condition: null, cancellation).ConfigureAwait(false);
         }
         catch (IOException e)
             when (e is FileNotFoundException
@@ -166,11 +182,11 @@ public abstract class Bucket : IDisposable
     public async Task<bool> HasConditionsAsync(string name, CancellationToken cancellation)
     {
         var hasRejected = false;
-        await PutWholeAsync(GetKey(name), new byte[1], condition: null, cancellation).ConfigureAwait(false);
+        await PutWholeAsync(GetKey(name), new byte[1], NoMetadata, condition: null, cancellation).ConfigureAwait(false);
         try
         {
             // The object now exists, so a store that supports conditions must reject this create-only write.
-            await PutWholeAsync(GetKey(name), new byte[1], new Condition(Tag: null), cancellation)
+            await PutWholeAsync(GetKey(name), new byte[1], NoMetadata, new Condition(Tag: null), cancellation)
                 .ConfigureAwait(false);
         }
         catch (StoreException e)
@@ -226,9 +242,14 @@ public abstract class Bucket : IDisposable
 
     /// <param name="condition">Null to replace whatever is there.</param>
     internal abstract Task PutWholeAsync(
-        string key, ArraySegment<byte> bytes, Condition? condition, CancellationToken cancellation);
+        string key,
+        ArraySegment<byte> bytes,
+        IReadOnlyDictionary<string, string> metadata,
+        Condition? condition,
+        CancellationToken cancellation);
 
-    internal abstract Task<IPartWriter> BeginPartsAsync(string key, CancellationToken cancellation);
+    internal abstract Task<IPartWriter> BeginPartsAsync(
+        string key, IReadOnlyDictionary<string, string> metadata, CancellationToken cancellation);
 
     private protected string GetKey(string name) => _settings.Prefix + name;
 
@@ -239,6 +260,10 @@ public abstract class Bucket : IDisposable
     /// <param name="range">The first and the last byte; null for all.</param>
     private protected abstract Task<Download> GetAsync(
         string key, (long First, long Last)? range, CancellationToken cancellation);
+
+    /// <summary>Returns the metadata of a download. Only Google needs another request for it.</summary>
+    private protected virtual Task<IReadOnlyDictionary<string, string>> ReadMetadataAsync(
+        string key, Download download, CancellationToken cancellation) => Task.FromResult(download.Metadata);
 
     /// <returns>Objects with their keys as names, and the token of the next page, if there is one.</returns>
     private protected abstract Task<(IEnumerable<ListedObject> Objects, string? Next)> ListPageAsync(
@@ -255,6 +280,17 @@ public abstract class Bucket : IDisposable
             error is IOException or HttpRequestException or TimeoutException or OperationCanceledException;
         return isNetworkError ? StoreException.Unreachable(Where, error) : null;
     }
+
+    /// <returns>The tag of the object's version.</returns>
+    private Task<string> CopyBodyAsync(Download response, Stream destination, CancellationToken cancellation) =>
+        ReadBodyAsync(
+            response,
+            async stop =>
+            {
+                await response.Body.CopyToAsync(destination, stop).ConfigureAwait(false);
+                return response.Tag;
+            },
+            cancellation);
 
     /// <summary>
     /// Reads a response body with its own size-dependent timeout. The timeout for the headers can thus be short enough
@@ -276,6 +312,8 @@ public abstract class Bucket : IDisposable
     /// <param name="Response">Owns the body.</param>
     private protected sealed record Download(Stream Body, long Length, string Tag, IDisposable Response) : IDisposable
     {
+        public IReadOnlyDictionary<string, string> Metadata { get; init; } = NoMetadata;
+
         public void Dispose() => Response.Dispose();
     }
 }

@@ -32,6 +32,7 @@ public sealed class ObjectUpload : Stream
     private readonly Bucket _bucket;
     private readonly string _key;
     private readonly int _partBytes;
+    private readonly IReadOnlyDictionary<string, string> _metadata;
 
     /// <summary>Rented from the shared pool.</summary>
     private byte[] _buffer;
@@ -39,11 +40,13 @@ public sealed class ObjectUpload : Stream
     private long _sentBytes;
     private IPartWriter? _partWriter;
 
-    internal ObjectUpload(Bucket bucket, string key, int partBytes, long expectedBytes)
+    internal ObjectUpload(
+        Bucket bucket, string key, int partBytes, long expectedBytes, IReadOnlyDictionary<string, string> metadata)
     {
         _bucket = bucket;
         _key = key;
         _partBytes = partBytes;
+        _metadata = metadata;
         _buffer = ArrayPool<byte>.Shared.Rent((int)Math.Clamp(expectedBytes, 0, partBytes));
     }
 
@@ -110,7 +113,7 @@ public sealed class ObjectUpload : Stream
         var last = new ArraySegment<byte>(_buffer, 0, _bufferedBytes);
         if (_partWriter is null)
         {
-            await _bucket.PutWholeAsync(_key, last, condition: null, cancellation).ConfigureAwait(false);
+            await _bucket.PutWholeAsync(_key, last, _metadata, condition: null, cancellation).ConfigureAwait(false);
             return;
         }
 
@@ -172,7 +175,7 @@ public sealed class ObjectUpload : Stream
 
     private async Task SendPartAsync(ArraySegment<byte> bytes, CancellationToken cancellation)
     {
-        _partWriter ??= await _bucket.BeginPartsAsync(_key, cancellation).ConfigureAwait(false);
+        _partWriter ??= await _bucket.BeginPartsAsync(_key, _metadata, cancellation).ConfigureAwait(false);
         await _partWriter.AddAsync(bytes, cancellation).ConfigureAwait(false);
     }
 }

@@ -54,10 +54,15 @@ public sealed class AzureBucket : Bucket
         $"abfss://{_settings.Bucket}@{_settings.Account ?? _container.AccountName}.dfs.core.windows.net";
 
     internal override Task PutWholeAsync(
-        string key, ArraySegment<byte> bytes, Condition? condition, CancellationToken cancellation)
+        string key,
+        ArraySegment<byte> bytes,
+        IReadOnlyDictionary<string, string> metadata,
+        Condition? condition,
+        CancellationToken cancellation)
     {
         var options = new BlobUploadOptions
         {
+            Metadata = metadata.ToDictionary(),
             Conditions = condition switch
             {
                 null => null,
@@ -71,8 +76,9 @@ public sealed class AzureBucket : Bucket
             cancellation);
     }
 
-    internal override Task<IPartWriter> BeginPartsAsync(string key, CancellationToken cancellation) =>
-        Task.FromResult<IPartWriter>(new Blocks(this, _container.GetBlockBlobClient(key)));
+    internal override Task<IPartWriter> BeginPartsAsync(
+        string key, IReadOnlyDictionary<string, string> metadata, CancellationToken cancellation) =>
+        Task.FromResult<IPartWriter>(new Blocks(this, _container.GetBlockBlobClient(key), metadata));
 
     private protected override async Task<Download> GetAsync(
         string key, (long First, long Last)? range, CancellationToken cancellation)
@@ -87,7 +93,10 @@ public sealed class AzureBucket : Bucket
             stop => _container.GetBlobClient(key).DownloadStreamingAsync(options, stop), bytes: 0, cancellation)
             .ConfigureAwait(false);
         var result = response.Value;
-        return new Download(result.Content, result.Details.ContentLength, result.Details.ETag.ToString("H"), result);
+        return new Download(result.Content, result.Details.ContentLength, result.Details.ETag.ToString("H"), result)
+        {
+            Metadata = result.Details.Metadata.AsReadOnly(),
+        };
     }
 
     private protected override Task<(IEnumerable<ListedObject> Objects, string? Next)> ListPageAsync(
@@ -189,7 +198,8 @@ public sealed class AzureBucket : Bucket
             _ => (false, ""),
         };
 
-    private sealed class Blocks(AzureBucket bucket, BlockBlobClient blob) : IPartWriter
+    private sealed class Blocks(AzureBucket bucket, BlockBlobClient blob, IReadOnlyDictionary<string, string> metadata)
+        : IPartWriter
     {
         private readonly List<string> _ids = [];
 
@@ -207,8 +217,8 @@ public sealed class AzureBucket : Bucket
         public async Task CompleteAsync(ArraySegment<byte> last, CancellationToken cancellation)
         {
             await AddAsync(last, cancellation).ConfigureAwait(false);
-            await bucket.RequestAsync(
-                stop => blob.CommitBlockListAsync(_ids, new CommitBlockListOptions(), stop), bytes: 0, cancellation)
+            var options = new CommitBlockListOptions { Metadata = metadata.ToDictionary() };
+            await bucket.RequestAsync(stop => blob.CommitBlockListAsync(_ids, options, stop), bytes: 0, cancellation)
                 .ConfigureAwait(false);
         }
 

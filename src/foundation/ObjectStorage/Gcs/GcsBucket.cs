@@ -28,7 +28,11 @@ public sealed class GcsBucket(GcsSettings settings, GcsSettingNames names) : Buc
     private string UploadsUrl => $"{_server}/upload/storage/v1/b/{Uri.EscapeDataString(_bucket)}/o";
 
     internal override async Task PutWholeAsync(
-        string key, ArraySegment<byte> bytes, Condition? condition, CancellationToken cancellation)
+        string key,
+        ArraySegment<byte> bytes,
+        IReadOnlyDictionary<string, string> metadata,
+        Condition? condition,
+        CancellationToken cancellation)
     {
         var url = $"{UploadsUrl}?uploadType=multipart";
         if (condition is not null)
@@ -37,23 +41,26 @@ public sealed class GcsBucket(GcsSettings settings, GcsSettingNames names) : Buc
             url += $"&ifGenerationMatch={Uri.EscapeDataString(condition.Tag ?? "0")}";
         }
 
-        var metadata = new JsonObject { ["name"] = key, ["md5Hash"] = Convert.ToBase64String(MD5.HashData(bytes)) };
+        var resource = CreateResource(key, metadata);
+        resource["md5Hash"] = Convert.ToBase64String(MD5.HashData(bytes));
         using var response = await _store.RequestAsync(
             () => new HttpRequestMessage(HttpMethod.Post, url)
             {
-                Content = new MultipartContent("related") { CreateContent(metadata), CreateContent(bytes) },
+                Content = new MultipartContent("related") { CreateContent(resource), CreateContent(bytes) },
             },
             bytes.Count,
             cancellation).ConfigureAwait(false);
     }
 
-    internal override async Task<IPartWriter> BeginPartsAsync(string key, CancellationToken cancellation)
+    internal override async Task<IPartWriter> BeginPartsAsync(
+        string key, IReadOnlyDictionary<string, string> metadata, CancellationToken cancellation)
     {
-        var metadata = new JsonObject { ["name"] = key, ["contentType"] = BinaryMediaType };
+        var resource = CreateResource(key, metadata);
+        resource["contentType"] = BinaryMediaType;
         using var response = await _store.RequestAsync(
             () => new HttpRequestMessage(HttpMethod.Post, $"{UploadsUrl}?uploadType=resumable")
             {
-                Content = CreateContent(metadata),
+                Content = CreateContent(resource),
             },
             bytes: 0,
             cancellation)
@@ -93,6 +100,24 @@ public sealed class GcsBucket(GcsSettings settings, GcsSettingNames names) : Buc
         return new Download(body, response.Content.Headers.ContentLength ?? 0, generation.First(), response);
     }
 
+    private protected override async Task<IReadOnlyDictionary<string, string>> ReadMetadataAsync(
+        string key, Download download, CancellationToken cancellation)
+    {
+        var generation = Uri.EscapeDataString(download.Tag);
+        var url = $"{ObjectsUrl}/{Uri.EscapeDataString(key)}?generation={generation}&fields=metadata";
+        using var response = await _store.RequestAsync(
+            () => new HttpRequestMessage(HttpMethod.Get, url), bytes: 0, cancellation).ConfigureAwait(false);
+        try
+        {
+            var json = await response.Content.ReadAsStringAsync(cancellation).ConfigureAwait(false);
+            return JsonSerializer.Deserialize<Resource>(json, JsonSerializerOptions.Web)?.Metadata ?? [];
+        }
+        catch (JsonException)
+        {
+            throw CreateProtocolError($"gives no metadata of the object {key}");
+        }
+    }
+
     private protected override async Task<(IEnumerable<ListedObject> Objects, string? Next)> ListPageAsync(
         string prefix, string? token, int max, CancellationToken cancellation)
     {
@@ -128,6 +153,17 @@ public sealed class GcsBucket(GcsSettings settings, GcsSettingNames names) : Buc
 
     private protected override void Close() => _store.Dispose();
 
+    private static JsonObject CreateResource(string key, IReadOnlyDictionary<string, string> metadata)
+    {
+        var resource = new JsonObject { ["name"] = key };
+        if (metadata.Count > 0)
+        {
+            resource["metadata"] = JsonSerializer.SerializeToNode(metadata);
+        }
+
+        return resource;
+    }
+
     private static StringContent CreateContent(JsonObject json) =>
         new(json.ToJsonString(), Encoding.UTF8, "application/json");
 
@@ -141,6 +177,8 @@ public sealed class GcsBucket(GcsSettings settings, GcsSettingNames names) : Buc
         new($"{Where} {problem}. It does not respond like Google Cloud Storage.", isTemporary: false, null);
 
     private sealed record Page(List<Item>? Items, string? NextPageToken);
+
+    private sealed record Resource(Dictionary<string, string>? Metadata);
 
     private sealed record Item(string Name, long Size, DateTimeOffset TimeCreated);
 

@@ -5,6 +5,8 @@ namespace Milena.ObjectStorage;
 /// <summary>Objects in a bucket of S3, or of a server that speaks its protocol.</summary>
 public sealed class S3Bucket(S3Settings settings, S3SettingNames names) : Bucket(settings)
 {
+    private const string MetadataPrefix = "x-amz-meta-";
+
     private readonly string _bucket = settings.Bucket;
     private readonly S3Connection _store = new(settings, names);
     private readonly S3Requests _requests = new(settings);
@@ -43,20 +45,35 @@ public sealed class S3Bucket(S3Settings settings, S3SettingNames names) : Bucket
     }
 
     internal override Task PutWholeAsync(
-        string key, ArraySegment<byte> bytes, Condition? condition, CancellationToken cancellation)
+        string key,
+        ArraySegment<byte> bytes,
+        IReadOnlyDictionary<string, string> metadata,
+        Condition? condition,
+        CancellationToken cancellation)
     {
         var ifMatch = condition?.Tag;
         var ifNoneMatch = condition is { Tag: null } ? "*" : null;
         return _store.RequestAsync(
-            (client, stop) => client.PutObjectAsync(_requests.CreatePut(key, bytes, ifMatch, ifNoneMatch), stop),
+            (client, stop) =>
+            {
+                var request = _requests.CreatePut(key, bytes, ifMatch, ifNoneMatch);
+                AddMetadata(request.Metadata, metadata);
+                return client.PutObjectAsync(request, stop);
+            },
             bytes.Count,
             cancellation);
     }
 
-    internal override async Task<IPartWriter> BeginPartsAsync(string key, CancellationToken cancellation)
+    internal override async Task<IPartWriter> BeginPartsAsync(
+        string key, IReadOnlyDictionary<string, string> metadata, CancellationToken cancellation)
     {
         var response = await _store.RequestAsync(
-            (client, stop) => client.InitiateMultipartUploadAsync(_requests.CreateInitiateUpload(key), stop),
+            (client, stop) =>
+            {
+                var request = _requests.CreateInitiateUpload(key);
+                AddMetadata(request.Metadata, metadata);
+                return client.InitiateMultipartUploadAsync(request, stop);
+            },
             bytes: 0,
             cancellation)
             .ConfigureAwait(false);
@@ -69,7 +86,11 @@ public sealed class S3Bucket(S3Settings settings, S3SettingNames names) : Bucket
         var response = await _store.RequestAsync(
             (client, stop) => client.GetObjectAsync(_requests.CreateGet(key, range), stop), bytes: 0, cancellation)
             .ConfigureAwait(false);
-        return new Download(response.ResponseStream, response.ContentLength, response.ETag, response);
+        return new Download(response.ResponseStream, response.ContentLength, response.ETag, response)
+        {
+            Metadata = response.Metadata.Keys.ToDictionary(
+                header => header[MetadataPrefix.Length..], header => response.Metadata[header]),
+        };
     }
 
     private protected override async Task<(IEnumerable<ListedObject> Objects, string? Next)> ListPageAsync(
@@ -106,6 +127,14 @@ public sealed class S3Bucket(S3Settings settings, S3SettingNames names) : Bucket
         cancellation);
 
     private protected override void Close() => _store.Dispose();
+
+    private static void AddMetadata(MetadataCollection headers, IReadOnlyDictionary<string, string> metadata)
+    {
+        foreach (var (name, value) in metadata)
+        {
+            headers.Add(MetadataPrefix + name, value);
+        }
+    }
 
     private static ListedObject ToListedObject(S3Object item) =>
         new(item.Key, item.Size ?? 0) { Written = item.LastModified?.ToUniversalTime() ?? DateTime.UnixEpoch };

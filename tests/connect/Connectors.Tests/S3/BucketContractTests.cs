@@ -48,6 +48,22 @@ public sealed class BucketContractTests(TestStores stores)
 
     [SkippableTheory]
     [MemberData(nameof(Stores))]
+    public async Task Metadata_is_stored_with_small_and_multipart_objects(string kind)
+    {
+        using var bucket = (await stores.CreateAsync(kind)).Open("");
+        foreach (var length in new[] { 3, ObjectUpload.MinPartBytes + 1 })
+        {
+            var metadata = new Dictionary<string, string> { ["note"] = $"{length}:{new string('_', 1900)}" };
+            await using var upload = bucket.Upload("noted", ObjectUpload.MinPartBytes, length, metadata);
+            await upload.WriteAsync(new byte[length]);
+            await upload.CompleteAsync(default);
+
+            Assert.Equal(metadata, await bucket.CopyWithMetadataAsync("noted", Stream.Null, default));
+        }
+    }
+
+    [SkippableTheory]
+    [MemberData(nameof(Stores))]
     public async Task A_multipart_upload_is_atomic(string kind)
     {
         using var bucket = (await stores.CreateAsync(kind)).Open("");

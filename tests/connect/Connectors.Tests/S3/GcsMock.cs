@@ -25,6 +25,8 @@ internal sealed class GcsMock
     private static readonly RSA Key = RSA.Create(2048);
 
     private readonly SortedDictionary<string, (byte[] Bytes, long Generation)> _objects = new(StringComparer.Ordinal);
+    private readonly Dictionary<string, JsonNode?> _metadata = [];
+    private readonly Dictionary<string, JsonNode?> _uploadMetadata = [];
     private long _generation;
 
     public static string KeyJson { get; } = JsonSerializer.Serialize(
@@ -43,6 +45,9 @@ internal sealed class GcsMock
 
     /// <summary>Whether to ignore write preconditions, as some S3-compatible stores do.</summary>
     public bool IgnoresConditions { get; set; }
+
+    /// <summary>Whether to store objects without their metadata, as if another sink had written them.</summary>
+    public bool DropsMetadata { get; set; }
 
     /// <summary>Sees each request after it has been carried out, and may replace its response.</summary>
     public Func<TestRequest, TestResponse?> AfterRequest { get; set; } = _ => null;
@@ -71,7 +76,12 @@ internal sealed class GcsMock
                 [.., "o"] when request.Query("upload_id") is { } id => ContinueUpload(id, request),
                 [.., "o"] when request.Method == "GET" => List(request),
                 [.., "o"] when parts is [var about, var bytes] && JsonNode.Parse(about) is { } json =>
-                    Store((string)json["name"]!, bytes, (string?)json["md5Hash"], request.Query("ifGenerationMatch")),
+                    Store(
+                        (string)json["name"]!,
+                        bytes,
+                        json["metadata"],
+                        (string?)json["md5Hash"],
+                        request.Query("ifGenerationMatch")),
                 [.., "o"] => BeginUpload(request),
                 [.., "o", _] =>
                     GetOrDeleteObject(Uri.UnescapeDataString(request.Target.Split('?')[0].Split('/')[^1]), request),
@@ -114,7 +124,7 @@ internal sealed class GcsMock
         return parts;
     }
 
-    private TestResponse Store(string name, byte[] bytes, string? md5, string? condition)
+    private TestResponse Store(string name, byte[] bytes, JsonNode? metadata, string? md5, string? condition)
     {
         if (md5 != Convert.ToBase64String(MD5.HashData(bytes)))
         {
@@ -129,13 +139,16 @@ internal sealed class GcsMock
         }
 
         _objects[name] = (bytes, ++_generation);
+        _metadata[name] = DropsMetadata ? null : metadata;
         return new TestResponse("{}");
     }
 
     private TestResponse BeginUpload(TestRequest request)
     {
         var id = Guid.NewGuid().ToString("N");
-        Uploads[id] = ((string)JsonNode.Parse(request.Body)!["name"]!, new MemoryStream());
+        var json = JsonNode.Parse(request.Body)!;
+        Uploads[id] = ((string)json["name"]!, new MemoryStream());
+        _uploadMetadata[id] = json["metadata"];
         return new TestResponse(
             "", 200, null, ("Location", $"http://{request.Headers["Host"]}{request.Path}&upload_id={id}"));
     }
@@ -163,7 +176,7 @@ internal sealed class GcsMock
         }
 
         Uploads.Remove(id);
-        return Store(name, kept.ToArray(), request.Headers["X-Goog-Hash"]["md5=".Length..], null);
+        return Store(name, kept.ToArray(), _uploadMetadata[id], request.Headers["X-Goog-Hash"]["md5=".Length..], null);
     }
 
     private TestResponse List(TestRequest request)
@@ -193,7 +206,9 @@ internal sealed class GcsMock
 
     private TestResponse GetOrDeleteObject(string name, TestRequest request)
     {
-        if (!_objects.TryGetValue(name, out var found))
+        var exists = _objects.TryGetValue(name, out var found);
+        var isReplaced = request.Query("generation") is { } wanted && wanted != $"{found.Generation}";
+        if (!exists || isReplaced)
         {
             return request.Method == "GET"
                 ? new TestResponse($"No such object: {Bucket}/{name}", 404)
@@ -204,6 +219,11 @@ internal sealed class GcsMock
         {
             _objects.Remove(name);
             return new TestResponse("", 204);
+        }
+
+        if (request.Query("alt") != "media")
+        {
+            return new TestResponse(JsonSerializer.Serialize(new { metadata = _metadata[name] }));
         }
 
         var bytes = found.Bytes;
