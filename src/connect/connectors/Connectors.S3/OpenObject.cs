@@ -13,6 +13,9 @@ internal sealed class OpenObject(
     private readonly List<Part> _parts =
         [.. parts.Select(part => new Part(part, part.Format.Begin(), new StagedBytes(area)))];
 
+    private readonly ObjectOffsets _offsets = new();
+    private long _offsetInName;
+
     /// <summary>The name without suffix and extension.</summary>
     public string Name => name;
 
@@ -38,8 +41,9 @@ internal sealed class OpenObject(
     public bool CanAccept(SinkRecord record) =>
         _parts.TrueForAll(part => part.Content.Takes(part.Definition.View(record).Schema));
 
+    /// <param name="offsetForName">The offset after which an object that began with this record would be named.</param>
     /// <exception cref="DataException">The format cannot hold the record. The object is unchanged.</exception>
-    public void Add(SinkRecord record, ArrayBufferWriter<byte> scratch)
+    public void Add(SinkRecord record, long offsetForName, ArrayBufferWriter<byte> scratch)
     {
         scratch.ResetWrittenCount();
         Span<int> ends = stackalloc int[_parts.Count];
@@ -59,8 +63,10 @@ internal sealed class OpenObject(
         if (Count == 0)
         {
             FirstOffset = record.Origin.Offset;
+            _offsetInName = offsetForName;
         }
 
+        _offsets.Add(offsetForName - _offsetInName);
         Count++;
         LastOffset = record.Origin.Offset;
     }
@@ -85,6 +91,7 @@ internal sealed class OpenObject(
     /// <param name="mayBeLeft">Whether an earlier attempt may have left an incomplete multipart upload.</param>
     public async Task StoreAsync(ObjectStore store, ObjectTags? tags, bool mayBeLeft, CancellationToken cancellation)
     {
+        var metadata = _offsets.ToMetadata();
         foreach (var part in _parts.Where(part => !part.IsStored).Reverse())
         {
             var key = name + part.Definition.Ending;
@@ -93,7 +100,7 @@ internal sealed class OpenObject(
                 await store.AbortIncompleteUploadsAsync(key, cancellation);
             }
 
-            await using (var upload = store.Upload(key, part.Staged.Length))
+            await using (var upload = store.Upload(key, part.Staged.Length, metadata))
             {
                 try
                 {

@@ -184,7 +184,7 @@ internal sealed class PartitionWriter(SinkDependencies sink) : IDisposable
                 record.ValueSchema,
                 sink.GetParts(record),
                 sink.Area);
-            open.Add(SchemaChangePolicy.ProjectRecord(open.Schema, record), _scratch);
+            open.Add(SchemaChangePolicy.ProjectRecord(open.Schema, record), sink.GetOffsetForName(record), _scratch);
             if (needsRotation)
             {
                 // Complete the old objects only now, so that a record that cannot be written does not complete them.

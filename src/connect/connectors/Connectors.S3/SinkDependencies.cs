@@ -66,6 +66,22 @@ internal sealed class SinkDependencies(ISinkTaskContext context, ConfigValues co
         return $"{name}.{Guid.NewGuid():N}";
     }
 
+    /// <summary>
+    /// Chooses the offset for an object's name. At a fork, this cluster took over from a lost cluster that may have had
+    /// further records; an object stored before the fork may hold the only copy of those records. With wall-clock
+    /// rotation, a rewritten object of the same name could be shorter. To avoid overwriting, such objects always use
+    /// the last fork's offset shift.
+    /// </summary>
+    public long GetOffsetForName(SinkRecord record)
+    {
+        if (!IsRepeatable && record.History.Forks is [.., var lastFork])
+        {
+            return record.LogOffset + lastFork.Shift;
+        }
+
+        return record.Origin.Offset;
+    }
+
     public IReadOnlyList<ObjectPart> GetParts(SinkRecord record)
     {
         if (record.Value is null)
@@ -86,22 +102,6 @@ internal sealed class SinkDependencies(ISinkTaskContext context, ConfigValues co
     {
         Store.Dispose();
         Area.Dispose();
-    }
-
-    /// <summary>
-    /// Chooses the offset for an object's name. At a fork, this cluster took over from a lost cluster that may have had
-    /// further records; an object stored before the fork may hold the only copy of those records. With wall-clock
-    /// rotation, a rewritten object of the same name could be shorter. To avoid overwriting, such objects always use
-    /// the last fork's offset shift.
-    /// </summary>
-    private long GetOffsetForName(SinkRecord record)
-    {
-        if (!IsRepeatable && record.History.Forks is [.., var lastFork])
-        {
-            return record.LogOffset + lastFork.Shift;
-        }
-
-        return record.Origin.Offset;
     }
 
     /// <summary>

@@ -137,10 +137,10 @@ public sealed class ObjectSourceTests(TestStores stores)
     [InlineData("JsonFormat", 2, false)]
     [InlineData("JsonFormat", 10, true)]
     [InlineData("ByteArrayFormat", 2, true)]
-    public async Task Overlapping_objects_are_reported_if_their_shared_records_cannot_be_counted(
+    public async Task Overlapping_objects_of_other_sinks_are_reported_if_their_shared_records_cannot_be_counted(
         string format, int secondOffset, bool isReported)
     {
-        var store = await stores.CreateAsync(TestStores.Google);
+        var store = await stores.CreateAsync(new GcsMock { DropsMetadata = true });
         foreach (var offset in new[] { 0, secondOffset, secondOffset + 1 })
         {
             await WriteAsync(

@@ -22,6 +22,16 @@ internal sealed class TestSource(TestStore store, params (string Name, string? V
 
     public Dictionary<string, string?> Reported { get; } = [];
 
+    /// <summary>Keeps only the fields that release 0.4.0 writes into offsets.</summary>
+    public void DowngradeOffsets()
+    {
+        foreach (var (series, offset) in _offsets.ToList())
+        {
+            _offsets[series] = offset.Where(entry => entry.Key is "object" or "offset" or "written" or "done")
+                .ToDictionary();
+        }
+    }
+
     public static long IdOf(SourceRecord record) => (long)((IReadOnlyDictionary<object, object?>)record.Value!)["id"]!;
 
     public void Tell(string subject, string? sentence) => Reported[subject] = sentence;

@@ -104,46 +104,46 @@ internal sealed class BucketSourceTask(StoreKind kind) : SourceTask
     {
         using var owned = copy;
         var partition = ReadPosition.CreateSourcePartition(stored.Series);
-        var position = _plan.Positions[stored.Series];
-        var recordOffset = stored.Offset;
-        _overlaps.Check(stored, position);
-
-        // In the bytes format, a value that contains the separator is read as several records. The previous object's
-        // record count is therefore unreliable, and must not be used to skip records of this object.
-        if (stored.Main.Format == FormatConfig.Bytes && stored.Offset > position.Object)
+        var progress = new ObjectProgress(stored, copy.Offsets, _plan.Positions[stored.Series]);
+        if (progress.LacksOffsets)
         {
-            position = position with { Next = stored.Offset };
+            _overlaps.Check(stored, progress.Position);
         }
 
         // Hold each record back until the next one is read, so that the last record's offset can mark the object as
         // fully read.
         StoredRecord? pending = null;
+        var hasReportedOverlap = false;
         await foreach (var record in copy.ReadAsync(_context, _config))
         {
-            var isAlreadyRead = recordOffset < position.Next;
-            recordOffset++;
-            if (isAlreadyRead)
+            var afterPending = progress.Position;
+            if (!progress.TakeNextRecord())
             {
                 continue;
             }
 
+            if (progress.HasLateRecord && !hasReportedOverlap)
+            {
+                hasReportedOverlap = true;
+                _overlaps.ReportLateRecords(stored, copy.Offsets!.IsExact);
+            }
+
             if (pending is not null)
             {
-                yield return ToSourceRecord(pending);
+                yield return ToSourceRecord(pending, afterPending);
             }
 
             pending = record;
-            position = position with { Object = stored.Offset, Next = recordOffset, IsDone = false };
         }
 
-        position = position.AdvancePast(stored);
-        _plan.Positions[stored.Series] = position;
+        progress.Complete();
+        _plan.Positions[stored.Series] = progress.Position;
         if (pending is not null)
         {
-            yield return ToSourceRecord(pending);
+            yield return ToSourceRecord(pending, progress.Position);
         }
 
-        SourceRecord ToSourceRecord(StoredRecord record) =>
+        SourceRecord ToSourceRecord(StoredRecord record, ReadPosition position) =>
             new(partition, position.ToOffset(), stored.Topic, record.Value.Schema, record.Value.Value, record.Key.Schema, record.Key.Value)
             {
                 Partition = stored.Partition,

@@ -17,6 +17,9 @@ internal sealed class ObjectCopy(SinkObject original) : IDisposable
 
     private readonly Dictionary<SinkObjectPart, Stream> _contents = [];
 
+    /// <summary>Null if the object does not store its offsets.</summary>
+    public ObjectOffsets? Offsets { get; private set; }
+
     public static async Task<ObjectCopy> FetchAsync(Bucket bucket, SinkObject stored, CancellationToken cancellation)
     {
         var copy = new ObjectCopy(stored);
@@ -26,7 +29,15 @@ internal sealed class ObjectCopy(SinkObject original) : IDisposable
             {
                 var content = CreateBuffer(part.Listed.Size);
                 copy._contents[part] = content;
-                await bucket.CopyToAsync(part.Listed.Name, content, cancellation);
+                if (part == stored.Main)
+                {
+                    var metadata = await bucket.CopyWithMetadataAsync(part.Listed.Name, content, cancellation);
+                    copy.Offsets = ObjectOffsets.FromMetadata(metadata);
+                }
+                else
+                {
+                    await bucket.CopyToAsync(part.Listed.Name, content, cancellation);
+                }
             }
 
             return copy;

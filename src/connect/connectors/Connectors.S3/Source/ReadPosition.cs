@@ -14,9 +14,18 @@ namespace Milena.Connectors.S3;
 /// <param name="IsDone">Whether <paramref name="Object"/> is read to its end.</param>
 internal sealed record ReadPosition(long Object, long Next, long Written, bool IsDone)
 {
-    public static readonly ReadPosition Start = new(Object: 0, Next: 0, Written: 0, IsDone: false);
+    public static readonly ReadPosition Start = new(Object: 0, Next: 0, Written: 0, IsDone: false)
+    {
+        Ranges = ReadRanges.None,
+    };
 
     private const string SeriesName = "objects";
+
+    /// <summary>
+    /// The real offsets that were read. Null after an object without <see cref="ObjectOffsets"/>, and in the offsets
+    /// of users and of release 0.4.0. <see cref="Next"/> decides then.
+    /// </summary>
+    public ReadRanges? Ranges { get; init; }
 
     public static Dictionary<string, object?> CreateSourcePartition(string series) => new() { [SeriesName] = series };
 
@@ -34,11 +43,21 @@ internal sealed record ReadPosition(long Object, long Next, long Written, bool I
             throw CreateError();
         }
 
+        ReadRanges? ranges = null;
+        if (offset.ContainsKey("end"))
+        {
+            ranges = ReadRanges.TryParse(GetField<long>("end", fallback: null), GetField<string>("gaps", fallback: ""))
+                ?? throw CreateError();
+        }
+
         return new ReadPosition(
             Object: start,
             Next: GetField<long>("offset", fallback: start),
             Written: GetField<long>("written", fallback: 0L),
-            IsDone: GetField<bool>("done", fallback: false));
+            IsDone: GetField<bool>("done", fallback: false))
+        {
+            Ranges = ranges,
+        };
 
         T GetField<T>(string name, object? fallback)
         {
@@ -77,16 +96,33 @@ internal sealed record ReadPosition(long Object, long Next, long Written, bool I
     {
         var isPartlyRead = stored.Offset == Object && !IsDone;
         var wasReplaced = Written > 0 && stored.Written > Written;
-        return stored.Offset > Object || isPartlyRead || wasReplaced;
+        var beginsInGap = Ranges?.Covers(stored.Offset, stored.Offset) == false;
+        return stored.Offset > Object || isPartlyRead || wasReplaced || beginsInGap;
     }
 
     /// <summary>The position at the end of an object.</summary>
-    public ReadPosition AdvancePast(SinkObject stored) => new(
-        Object: Math.Max(Object, stored.Offset),
-        Next: Next,
-        Written: Math.Max(Written, stored.Written),
-        IsDone: IsDone || stored.Offset >= Object);
+    public ReadPosition AdvancePast(SinkObject stored) => this with
+    {
+        Object = Math.Max(Object, stored.Offset),
+        Written = Math.Max(Written, stored.Written),
+        IsDone = IsDone || stored.Offset >= Object,
+    };
 
-    public Dictionary<string, object?> ToOffset() =>
-        new() { ["object"] = Object, ["offset"] = Next, ["written"] = Written, ["done"] = IsDone };
+    public Dictionary<string, object?> ToOffset()
+    {
+        var offset = new Dictionary<string, object?>
+        {
+            ["object"] = Object,
+            ["offset"] = Next,
+            ["written"] = Written,
+            ["done"] = IsDone,
+        };
+        if (Ranges is not null)
+        {
+            offset["end"] = Ranges.End;
+            offset["gaps"] = Ranges.GapsText;
+        }
+
+        return offset;
+    }
 }

@@ -18,7 +18,8 @@ internal sealed partial class ObjectStore(ConfigValues config, StoreKind kind, I
 
     public static string Capitalize(string text) => $"{char.ToUpperInvariant(text[0])}{text[1..]}";
 
-    public ObjectUpload Upload(string key, long expectedBytes) => Bucket.Upload(key, _partBytes, expectedBytes);
+    public ObjectUpload Upload(string key, long expectedBytes, IReadOnlyDictionary<string, string> metadata) =>
+        Bucket.Upload(key, _partBytes, expectedBytes, metadata);
 
     /// <summary>
     /// Aborts the incomplete multipart uploads that a crash left for an object, if the store can list them.
