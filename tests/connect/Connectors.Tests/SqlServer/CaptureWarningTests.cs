@@ -54,6 +54,35 @@ public sealed class CaptureWarningTests
     }
 
     [Fact]
+    public async Task A_partitioned_table_is_reported_until_its_partitions_cannot_be_switched()
+    {
+        const string Subject = "partition switches";
+        await using var db = new CapturedTables();
+        if (db.StandIn is null)
+        {
+            db.Run(
+                "CREATE PARTITION FUNCTION halves (int) AS RANGE LEFT FOR VALUES (1)",
+                "CREATE PARTITION SCHEME by_id AS PARTITION halves ALL TO ([PRIMARY])");
+        }
+
+        db.Commit("CREATE TABLE dbo.parts (id int PRIMARY KEY) ON by_id (id)");
+        db.Enable("parts", "parts");
+        await db.StartWithTableAsync();
+        await db.ReadNothingUntilAsync(() => db.Failures.GetValueOrDefault(Subject) is not null);
+        Assert.EndsWith("Tables: dbo.parts.", db.Failures[Subject]);
+
+        db.Commit(
+            "EXEC sys.sp_cdc_enable_table @source_schema = 'dbo', @source_name = 'parts', @role_name = NULL, "
+            + "@capture_instance = 'blocking', @allow_partition_switch = 0");
+        db.Commit("INSERT INTO dbo.t (id, a) VALUES (1, 'new')");
+        await db.ExpectAsync("c 1|new");
+        Assert.NotNull(db.Failures[Subject]);
+
+        db.Disable("parts", "parts");
+        await db.ReadNothingUntilAsync(() => db.Failures[Subject] is null);
+    }
+
+    [Fact]
     public async Task A_dropped_table_is_reported_and_an_excluded_one_is_not()
     {
         await using var db = new CapturedTables();

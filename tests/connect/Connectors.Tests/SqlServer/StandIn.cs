@@ -18,9 +18,11 @@ internal sealed class StandIn : IDisposable
         CREATE TABLE sys.tables (object_id, schema_id, name, modify_date, is_ms_shipped);
         CREATE TABLE sys.columns (
           object_id, column_id, name, system_type_id, user_type_id, max_length, precision, scale, is_nullable, default_object_id, is_computed);
+        CREATE TABLE sys.partitions (object_id, index_id, partition_number);
         CREATE TABLE sys.indexes (object_id, index_id, is_primary_key);
         CREATE TABLE sys.index_columns (object_id, index_id, column_id, key_ordinal);
-        CREATE TABLE cdc.change_tables (object_id, source_object_id, capture_instance, start_lsn, create_date);
+        CREATE TABLE cdc.change_tables (
+          object_id, source_object_id, capture_instance, start_lsn, create_date, partition_switch);
         CREATE TABLE cdc.captured_columns (object_id, column_name, column_id, column_ordinal, is_computed);
         CREATE TABLE cdc.lsn_time_mapping (start_lsn, tran_end_time);
         """;
@@ -75,6 +77,12 @@ internal sealed class StandIn : IDisposable
                     ++_lastId,
                     name);
                 AddColumns(name, create.Definition);
+                Query("INSERT INTO sys.partitions VALUES (@0, 1, 1)", IdOf(name));
+                if (create.OnFileGroupOrPartitionScheme is { PartitionSchemeColumns.Count: > 0 })
+                {
+                    Query("INSERT INTO sys.partitions VALUES (@0, 1, 2), (@0, 1, 3)", IdOf(name));
+                }
+
                 break;
             case AlterTableAddTableElementStatement add:
                 AddColumns(MarkTableModified(add), add.Definition);
@@ -176,7 +184,7 @@ internal sealed class StandIn : IDisposable
                     .Select(row => $"\"{row[0]}\"");
                 Query(
                     $"""
-                    INSERT INTO cdc.change_tables VALUES (@0, @1, @2, @3, @0);
+                    INSERT INTO cdc.change_tables VALUES (@0, @1, @2, @3, @0, @4);
                     INSERT INTO sys.tables VALUES (@0, 5, @2 || '_CT', 0, 1);
                     INSERT INTO cdc.captured_columns
                       SELECT @0, name, column_id, ROW_NUMBER() OVER (ORDER BY column_id), is_computed FROM sys.columns WHERE object_id = @1;
@@ -186,7 +194,7 @@ internal sealed class StandIn : IDisposable
                     CREATE TABLE cdc.[{instance}_CT] (
                       [__$start_lsn], [__$command_id], [__$seqval], [__$operation], [__$update_mask], {string.Join(", ", names)})
                     """,
-                    ++_lastId, source, instance, commit);
+                    ++_lastId, source, instance, commit, arguments.GetValueOrDefault("@allow_partition_switch") != "0");
                 break;
             case "sp_cdc_disable_table":
                 Query(

@@ -14,7 +14,7 @@ internal sealed class CaptureWarnings(IPluginContext context, TimeProvider time)
     /// <summary>The columns that each capture instance lacked when it was first seen, perhaps on purpose.</summary>
     private readonly Dictionary<int, List<string>> _omittedColumnsById = [];
     private string? _newColumnsSentence;
-    private List<CaptureInstance>? _checkedInstances;
+    private IReadOnlyList<CaptureInstance>? _checkedInstances;
     private Lsn? _end;
     private long _advancedAt;
     private bool? _isJobStalled;
@@ -57,14 +57,31 @@ internal sealed class CaptureWarnings(IPluginContext context, TimeProvider time)
         }
     }
 
-    public async Task CheckColumnsAsync(Catalog catalog, Captures captures, CancellationToken cancellation)
+    /// <summary>Queries the catalog only if a table or a capture instance has changed since the last call.</summary>
+    public async Task CheckDefinitionsAsync(Catalog catalog, Captures captures, CancellationToken cancellation)
     {
-        var newest = captures.Instances.GroupBy(instance => instance.Table).Select(group => group.Last()).ToList();
-        if (_checkedInstances?.SequenceEqual(newest) == true)
+        if (_checkedInstances?.SequenceEqual(captures.Instances) == true)
         {
             return;
         }
 
+        await CheckColumnsAsync(catalog, captures, cancellation);
+        ReportSwitchableTables(await catalog.ListSwitchableTablesAsync(captures, cancellation));
+        _checkedInstances = captures.Instances;
+    }
+
+    /// <summary>A switch leaves no rows in the change tables, so only its possibility can be reported.</summary>
+    private void ReportSwitchableTables(List<SourceTable> tables)
+    {
+        var sentence = "Rows that ALTER TABLE ... SWITCH moves in or out get no records. To forbid that, replace the "
+            + "capture instance with one that has @allow_partition_switch = 0. "
+            + $"Tables: {new NameList().Add(tables.Select(table => $"{table}"))}.";
+        context.ReportDataLoss("partition switches", tables.Count == 0 ? null : sentence);
+    }
+
+    private async Task CheckColumnsAsync(Catalog catalog, Captures captures, CancellationToken cancellation)
+    {
+        var newest = captures.Instances.GroupBy(instance => instance.Table).Select(group => group.Last());
         var columns = new List<string>();
         var newColumns = new List<string>();
         foreach (var instance in newest)
@@ -75,7 +92,6 @@ internal sealed class CaptureWarnings(IPluginContext context, TimeProvider time)
             newColumns.AddRange(uncaptured.Except(_omittedColumnsById[instance.Id]));
         }
 
-        _checkedInstances = newest;
         var sentence = $"These columns need a new capture instance to be read: {new NameList().Add(columns)}.";
         context.ReportStatus("columns", columns.Count == 0 ? null : sentence);
         ReportNewColumns(newColumns);

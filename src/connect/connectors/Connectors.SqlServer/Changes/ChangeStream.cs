@@ -63,7 +63,7 @@ internal sealed class ChangeStream(
 
             reportTables(captures);
             warnings.CheckDroppedTables(captures, Position.Tables);
-            await warnings.CheckColumnsAsync(catalog, captures, cancellation);
+            await warnings.CheckDefinitionsAsync(catalog, captures, cancellation);
             HasBegun = true;
             _idlePosition = null;
             Position = Position with { Tables = Coverage.TablesAt(captures, Position.Next) };

@@ -71,6 +71,15 @@ internal sealed class Catalog(ISession session, SqlServerSettings settings)
         ORDER BY t.column_id
         """;
 
+    /// <summary>The column partition_switch is 1 for all tables without partitions, so it is not enough.</summary>
+    private const string SwitchableTablesSql =
+        """
+        SELECT DISTINCT i.source_object_id
+        FROM cdc.change_tables AS i
+          JOIN sys.partitions AS p ON p.object_id = i.source_object_id
+        WHERE i.partition_switch = 1 AND p.index_id IN (0, 1) AND p.partition_number > 1
+        """;
+
     private readonly Dictionary<int, (CaptureInstance Instance, TableShape Shape)> _shapes = [];
 
     public static int ParseInt(string? text) => int.Parse(text!, CultureInfo.InvariantCulture);
@@ -147,6 +156,13 @@ internal sealed class Catalog(ISession session, SqlServerSettings settings)
         return rows.Select(row => row[0]!)
             .Where(column => settings.IsColumnIncluded(table.Schema, table.Name, column))
             .Select(column => $"{table}.{column}");
+    }
+
+    /// <returns>The partitioned tables that have a capture instance which allows partition switches.</returns>
+    public async Task<List<SourceTable>> ListSwitchableTablesAsync(Captures captures, CancellationToken cancellation)
+    {
+        var ids = (await QueryAsync(SwitchableTablesSql, [], cancellation)).Select(row => ParseInt(row[0])).ToHashSet();
+        return [.. captures.Instances.Select(instance => instance.Table).IntersectBy(ids, table => table.Id)];
     }
 
     public async Task<TableShape> DescribeChangesAsync(CaptureInstance instance, CancellationToken cancellation)
