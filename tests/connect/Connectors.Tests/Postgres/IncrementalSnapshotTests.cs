@@ -221,10 +221,11 @@ public sealed class IncrementalSnapshotTests(DatabaseServers servers)
             "CREATE TABLE narrow (id INT PRIMARY KEY); INSERT INTO narrow VALUES (0)", "CREATE TABLE keyless (a TEXT)");
         database.Run("CREATE TABLE packed (id INT PRIMARY KEY, a TEXT)", "CREATE TABLE untouched (id INT)");
         database.Run("CREATE TABLE emptied (id INT PRIMARY KEY)");
+        database.Run("CREATE TABLE numbers (id INT)", "CREATE TABLE comments (a TEXT)");
         await database.StartAsync();
         await database.ReadAsync(1);
         await database.DisposeAsync();
-        foreach (var table in new[] { "narrow", "keyless" })
+        foreach (var table in new[] { "narrow", "keyless", "numbers" })
         {
             database.Run(
                 $"ALTER TABLE {table} SET UNLOGGED",
@@ -232,15 +233,36 @@ public sealed class IncrementalSnapshotTests(DatabaseServers servers)
                 $"ALTER TABLE {table} SET LOGGED");
         }
 
+        database.Run("TRUNCATE comments", "VACUUM FULL comments");
         database.Run("VACUUM FULL packed", "TRUNCATE emptied", "INSERT INTO emptied VALUES (1)");
         await database.StartAsync();
 
         await database.ReadAsync(1);
 
         // The table "emptied" can be named too, if another database takes a file number during its truncation.
-        Assert.EndsWith("public.narrow.", database.Failures["rewritten tables"], StringComparison.Ordinal);
-        Assert.DoesNotContain("public.keyless", database.Failures["rewritten tables"], StringComparison.Ordinal);
-        Assert.EndsWith("Tables: public.keyless.", database.Notes["logging"], StringComparison.Ordinal);
+        Assert.EndsWith(
+            "public.keyless, public.narrow, public.numbers.",
+            database.Failures["rewritten tables"],
+            StringComparison.Ordinal);
+        Assert.DoesNotContain("public.comments", database.Failures["rewritten tables"], StringComparison.Ordinal);
+    }
+
+    [SkippableFact]
+    public async Task A_truncation_that_is_sent_raises_no_alert_for_a_table_without_a_key()
+    {
+        await using var database = new CapturedDatabase(servers, ("skipped.operations", "none"));
+        database.Run("CREATE TABLE numbers AS SELECT 1 AS id", "CREATE TABLE comments (a TEXT)");
+        await database.StartAsync();
+        await database.ReadAsync(1);
+        await database.DisposeAsync();
+        database.Run("TRUNCATE numbers, comments");
+        await database.StartAsync();
+
+        await database.ReadAsync(2);
+
+        Assert.DoesNotContain("rewritten tables", database.Failures);
+        Assert.EndsWith("Tables: public.numbers.", database.Notes["logging"], StringComparison.Ordinal);
+        await database.DropSlotAsync();
     }
 
     [SkippableFact]

@@ -26,10 +26,13 @@ internal record ListedTable(string Schema, string Name, string Id)
     public (string Storage, string Columns) Version { get; init; } = ("", "");
 
     /// <summary>
-    /// Whether logging can be suspended for the table with a new storage file as the only trace. A new file is not
-    /// proof of that, because maintenance also creates one.
+    /// Whether logging can be suspended for the table without causing a new snapshot. That leaves a new storage file,
+    /// which is no proof, because maintenance also creates one.
     /// </summary>
     public bool MayPauseLogging { get; init; }
+
+    /// <summary>Whether suspended logging also changes the version of the columns. Maintenance does not.</summary>
+    public bool ShowsLoggingPauses { get; init; }
 
     /// <summary>Whether two tables are the same, or partitions whose records go to one topic.</summary>
     public bool HasSameName(ListedTable other) => Schema == other.Schema && Name == other.Name;

@@ -217,20 +217,34 @@ internal sealed class IncrementalSnapshot(
     {
         const string Sentence = "Tables have new files. That is harmless after TRUNCATE, VACUUM FULL or CLUSTER. "
             + "After SET UNLOGGED, the topics lack the changes of that time.";
-        var namesByHasKey = listed
-            .Where(table => table.MayPauseLogging && progress.HasNewFile(table))
-            .ToLookup(table => table.KeyOrder is not null, table => $"{table}");
-        if (namesByHasKey[true].Any())
+        var namesByNeedsAlert = listed.Where(MayHaveBeenUnlogged).ToLookup(NeedsRewriteAlert, table => $"{table}");
+        if (namesByNeedsAlert[true].Any())
         {
-            var names = _rewrittenTables.Add(namesByHasKey[true]);
+            var names = _rewrittenTables.Add(namesByNeedsAlert[true]);
             context.ReportDataLoss("rewritten tables", $"{Sentence} Tables: {names}.");
         }
 
-        // Without an index, every TRUNCATE looks like a rewrite and would raise the alert.
-        if (namesByHasKey[false].Any())
+        if (namesByNeedsAlert[false].Any())
         {
-            context.ReportStatus("logging", $"{Sentence} Tables: {_perhapsUnlogged.Add(namesByHasKey[false])}.");
+            context.ReportStatus("logging", $"{Sentence} Tables: {_perhapsUnlogged.Add(namesByNeedsAlert[false])}.");
         }
+    }
+
+    private bool MayHaveBeenUnlogged(ListedTable table)
+    {
+        var wasMaintenance = table.ShowsLoggingPauses && !progress.HasNewColumns(table);
+        return table.MayPauseLogging && progress.HasNewFile(table) && !wasMaintenance;
+    }
+
+    /// <summary>
+    /// Without an index, every TRUNCATE may look like a rewrite. Such a table raises the alert only if a truncation
+    /// would raise one too.
+    /// </summary>
+    private bool NeedsRewriteAlert(ListedTable table)
+    {
+        var recognizesTruncation = table.KeyOrder is not null || table.ShowsLoggingPauses;
+        var isTruncationLoss = settings.Skips("t") && !settings.Skips("d");
+        return recognizesTruncation || isTruncationLoss;
     }
 
     private void UpdatePendingTables(IReadOnlyList<ListedTable> listed)

@@ -175,6 +175,10 @@ internal sealed class SnapshotProgress
     public bool HasNewFile(ListedTable table) =>
         IsRead(table) && _readTableVersions[HashTable(table)][..PartLength] != HashVersion(table)[..PartLength];
 
+    /// <summary>Like <see cref="HasNewFile"/>, for the version of the table's columns.</summary>
+    public bool HasNewColumns(ListedTable table) =>
+        IsRead(table) && _readTableVersions[HashTable(table)][PartLength..] != HashVersion(table)[PartLength..];
+
     /// <returns>The key up to which a table was read; null at its start.</returns>
     public string?[]? FindLastKey(ListedTable table) =>
         Current is { ChunkAfter: { } after } && Current.ChunkTable == HashChunkTable(table) ? ParseKey(after) : null;

@@ -61,7 +61,8 @@ internal sealed record StoredTable(
             FROM pg_catalog.pg_attribute a WHERE a.attrelid = s.oid),
           own.oid IS NULL AND (s.reltoastrelid = 0 OR key.signature IS NULL OR key.unsent IS NOT NULL)
             AND NOT EXISTS (SELECT 1 FROM pg_catalog.pg_index x JOIN pg_catalog.pg_class f ON f.oid = x.indexrelid
-              WHERE x.indrelid = s.oid AND f.relfilenode::int8 = s.relfilenode::int8 + 1)
+              WHERE x.indrelid = s.oid AND f.relfilenode::int8 = s.relfilenode::int8 + 1),
+          s.reltoastrelid <> 0
         FROM tree
         JOIN pg_catalog.pg_class c ON c.oid = named JOIN pg_catalog.pg_namespace n ON n.oid = c.relnamespace
         JOIN pg_catalog.pg_class s ON s.oid = stored AND s.relkind <> 'p' JOIN pg_catalog.pg_namespace sn ON sn.oid = s.relnamespace
@@ -164,6 +165,7 @@ internal sealed record StoredTable(
                 IsLoggedSinceCreation = reader.GetBoolean(13),
                 Version = (ReadText(14)!, ReadText(15)!),
                 MayPauseLogging = reader.GetBoolean(16),
+                ShowsLoggingPauses = reader.GetBoolean(17),
             });
         }
 
