@@ -19,15 +19,27 @@ internal sealed class ValueNotices(IPluginContext context, string table)
         }
     }
 
-    /// <summary>Raises no alert, because milliseconds are the usual precision of Connect's times.</summary>
+    /// <summary>
+    /// Milliseconds are the usual precision of Connect's times. So only a key raises an alert: a sink may merge rows
+    /// whose keys have become equal.
+    /// </summary>
     public void ReportCutTime(Column column)
     {
-        if (_cutColumns.Add(column.Name))
+        if (!_cutColumns.Add(column.Name))
         {
-            context.ReportStatus(
-                $"column precision of {table}.{column.Name}",
-                $"The column '{column.Name}' of {table} is cut to milliseconds. "
-                + $"{SourceConfig.Types}={SourceSettings.Plain} keeps all digits.");
+            return;
+        }
+
+        var subject = $"column precision of {table}.{column.Name}";
+        var effect = $"The column '{column.Name}' of {table} is cut to milliseconds";
+        var fix = $"{SourceConfig.Types}={SourceSettings.Plain} keeps all digits.";
+        if (column.IsKey)
+        {
+            context.ReportDataLoss(subject, $"{effect}, so different rows can get the same primary key. {fix}");
+        }
+        else
+        {
+            context.ReportStatus(subject, $"{effect}. {fix}");
         }
     }
 
