@@ -85,6 +85,9 @@ internal abstract class Capture(TestDatabase database) : ISourceTaskContext, ICo
         await StartAsync();
     }
 
+    /// <summary>The next poll resumes the task.</summary>
+    public async Task PauseAsync() => await _task!.PausedAsync(default);
+
     /// <summary>Polls until <paramref name="count"/> records are read, and asserts that there were no more.</summary>
     /// <param name="arrive">Whether to tell the task that the records were delivered to their topics.</param>
     public async Task<List<SourceRecord>> ReadAsync(int count, bool arrive = true)
@@ -94,6 +97,9 @@ internal abstract class Capture(TestDatabase database) : ISourceTaskContext, ICo
         Assert.Equal(count, records.Count);
         return records;
     }
+
+    public Task<List<SourceRecord>> ReadAtLeastAsync(int count) =>
+        PollLoop.RunAsync(() => PollAsync(arrive: true), records => records.Count >= count, () => Notes.Values);
 
     /// <summary>Polls until a condition holds, and asserts that no record is read in the meantime.</summary>
     public async Task ReadNothingUntilAsync(Func<bool> condition) =>

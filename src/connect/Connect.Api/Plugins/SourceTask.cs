@@ -26,6 +26,12 @@ public abstract class SourceTask : IAsyncDisposable
     public virtual ValueTask ArrivedAsync(IReadOnlyList<SourceRecord> records, CancellationToken cancellation) =>
         ValueTask.CompletedTask;
 
+    /// <summary>
+    /// Called when a user has paused the task, so that it can release what would hold up the external system. The next
+    /// <see cref="PollAsync"/> ends the pause. An exception fails the task.
+    /// </summary>
+    public virtual ValueTask PausedAsync(CancellationToken cancellation) => ValueTask.CompletedTask;
+
     /// <summary>Also called after a failed start.</summary>
     public virtual ValueTask DisposeAsync()
     {

@@ -89,6 +89,11 @@ internal abstract partial class SourceRunner : TaskRunner, ISourceTaskContext
     /// <summary>Completes when the source is not paused.</summary>
     protected async Task WaitWhilePausedAsync(CancellationToken cancellation)
     {
+        if (Gate.IsClosed)
+        {
+            await CallPluginAsync(() => Plugin.PausedAsync(cancellation));
+        }
+
         while (Gate.IsClosed)
         {
             await Task.WhenAny(Gate.WhenOpenAsync(cancellation), Task.Delay(CheckInterval, cancellation));

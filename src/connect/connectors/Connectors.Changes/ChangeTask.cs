@@ -25,6 +25,9 @@ internal abstract class ChangeTask : SourceTask
     private IChangeSource? _source;
     private IAsyncEnumerator<SourceRecord>? _records;
     private Task<bool>? _pendingRead;
+
+    /// <summary>The records that the source has returned while it was suspended. It will not repeat them.</summary>
+    private List<SourceRecord> _heldRecords = [];
     private IReadOnlyDictionary<string, object?>? _offset;
     private IReadOnlyDictionary<string, object?>? _storedOffset;
 
@@ -69,6 +72,13 @@ internal abstract class ChangeTask : SourceTask
 
     public override async ValueTask<IReadOnlyList<SourceRecord>> PollAsync(CancellationToken cancellation)
     {
+        if (_heldRecords is [.., var lastHeld] held)
+        {
+            _heldRecords = [];
+            _offset = lastHeld.SourceOffset;
+            return held;
+        }
+
         try
         {
             var isStoreDue = !_context.IsPreview && Environment.TickCount64 >= _nextStore;
@@ -121,6 +131,28 @@ internal abstract class ChangeTask : SourceTask
         await base.DisposeAsync();
     }
 
+    /// <summary>Closes the connection without losing a record. The next poll connects again.</summary>
+    protected async Task SuspendAsync()
+    {
+        // A source knows its position only after an exception, so read until it notices the cancellation.
+        await _readCancellation.CancelAsync();
+        try
+        {
+            while (_records is not null && await (_pendingRead ?? _records.MoveNextAsync().AsTask()))
+            {
+                _pendingRead = null;
+                _heldRecords.Add(TakeCurrentRecord(_records));
+            }
+        }
+        catch (Exception e) when (e is OperationCanceledException or RetriableException || _source!.IsServerError(e))
+        {
+            // This ends the read. If the server has a lasting fault, the next poll reports it.
+        }
+
+        await DisconnectAsync();
+        _isDisconnected = true;
+    }
+
     private bool IsHeartbeatDue()
     {
         // Send no heartbeat while disconnected: another run may still be reading, and the heartbeat would overwrite its
@@ -168,17 +200,17 @@ internal abstract class ChangeTask : SourceTask
                 break;
             }
 
-            _progress = Progress.Current;
-            var record = _records.Current;
-            if (_progress is not null)
-            {
-                record = record with { SourceOffset = _progress.AddTo(record.SourceOffset) };
-            }
-
-            records.Add(record);
+            records.Add(TakeCurrentRecord(_records));
         }
 
         return records;
+    }
+
+    private SourceRecord TakeCurrentRecord(IAsyncEnumerator<SourceRecord> records)
+    {
+        _progress = Progress.Current;
+        var record = records.Current;
+        return _progress is null ? record : record with { SourceOffset = _progress.AddTo(record.SourceOffset) };
     }
 
     private string DescribeEndOfRows()

@@ -15,6 +15,9 @@ internal sealed partial class PostgresTask : ChangeTask
     private CaptureSettings _settings = null!;
     private ChangeSource? _source;
 
+    /// <summary>Null unless the task has closed its stream for a pause.</summary>
+    private (Task Watch, CancellationTokenSource Ending)? _pause;
+
     protected override TimeSpan StoreInterval =>
         _settings.StatusInterval < MinStoreInterval ? _settings.StatusInterval : MinStoreInterval;
 
@@ -42,10 +45,25 @@ internal sealed partial class PostgresTask : ChangeTask
         }
     }
 
-    public override ValueTask<IReadOnlyList<SourceRecord>> PollAsync(CancellationToken cancellation)
+    public override async ValueTask<IReadOnlyList<SourceRecord>> PollAsync(CancellationToken cancellation)
     {
+        await EndPauseAsync();
         _source!.Confirm();
-        return base.PollAsync(cancellation);
+        return await base.PollAsync(cancellation);
+    }
+
+    /// <summary>
+    /// Closes the stream, because a server that shuts down waits until its readers have confirmed everything. A
+    /// snapshot stays open: it blocks no shutdown, and would have to start over.
+    /// </summary>
+    public override async ValueTask PausedAsync(CancellationToken cancellation)
+    {
+        if (_pause is null && _source!.IsPastSnapshot)
+        {
+            await SuspendAsync();
+            var ending = new CancellationTokenSource();
+            _pause = (_source.WatchServerAsync(ending.Token), ending);
+        }
     }
 
     public override ValueTask ArrivedAsync(IReadOnlyList<SourceRecord> records, CancellationToken cancellation)
@@ -62,7 +80,8 @@ internal sealed partial class PostgresTask : ChangeTask
     {
         // Send no last confirmation: Npgsql cannot send one while replication starts or ends. The server keeps a little
         // more of its log, and the next run continues after the stored offset.
-        var wasStreaming = _source is { IsConnected: true };
+        var wasStreaming = _source is { IsConnected: true } || _pause is not null;
+        await EndPauseAsync();
         await base.DisposeAsync();
         if (_source is not null && _settings.DropsSlot && !_context.IsPreview)
         {
@@ -72,6 +91,17 @@ internal sealed partial class PostgresTask : ChangeTask
         else if (wasStreaming)
         {
             NotDropped(_context.Logger, _settings.Slot, "drop it if the connector will not run again");
+        }
+    }
+
+    private async Task EndPauseAsync()
+    {
+        if (_pause is var (watch, ending))
+        {
+            _pause = null;
+            await ending.CancelAsync();
+            await watch;
+            ending.Dispose();
         }
     }
 

@@ -48,6 +48,18 @@ public sealed class HangingPluginTests(ShortTimeoutWorker connect) : IClassFixtu
     }
 
     [Fact]
+    public async Task A_source_is_told_when_it_is_paused()
+    {
+        await connect.CreateAsync("resting", ("connector.class", Source), ("topic", "resting"), ("count", "1"));
+        await connect.WhenStateAsync("resting", "RUNNING");
+        Assert.DoesNotContain("resting-0", CountingSource.Paused);
+
+        await connect.DoAsync("PUT", "/connectors/resting/pause");
+
+        await CountingSource.Paused.FirstAsync(name => name == "resting-0");
+    }
+
+    [Fact]
     public async Task A_plug_in_is_called_on_a_service_thread()
     {
         var thread = new TaskCompletionSource<string?>(TaskCreationOptions.RunContinuationsAsynchronously);

@@ -60,6 +60,7 @@ public sealed class CaptureWarningTests(DatabaseServers servers)
         database.Run("SELECT pg_create_logical_replication_slot('abandoned', 'pgoutput')");
         await database.StartAsync();
         await database.WaitForStreamingAsync();
+        await database.PauseAsync();
         try
         {
             database.Run("ALTER SYSTEM SET max_wal_size = '32MB'", "SELECT pg_reload_conf()");

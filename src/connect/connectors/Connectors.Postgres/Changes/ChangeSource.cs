@@ -44,6 +44,9 @@ internal sealed class ChangeSource(
     /// <summary>Whether the server sends changes.</summary>
     public bool IsConnected => _replication is not null;
 
+    /// <summary>Whether the snapshot is over, and changes follow.</summary>
+    public bool IsPastSnapshot => StreamsChanges && !IsInitialSnapshotPending;
+
     /// <summary>
     /// Whether changes are streamed. A preview never streams, because it must not leave a slot or publication on the
     /// server.
@@ -167,6 +170,9 @@ internal sealed class ChangeSource(
             await connection.DisposeAsync();
         }
     }
+
+    /// <summary>Reports on the slot and the publication until cancelled. Call it while nothing is read.</summary>
+    public Task WatchServerAsync(CancellationToken cancellation) => _unreadTables.WatchAsync(cancellation);
 
     public async Task DropSlotAsync(CancellationToken cancellation)
     {

@@ -28,6 +28,9 @@ public sealed class CountingSource : SourceConnector
     /// <summary>The connectors and tasks that have begun to hang.</summary>
     public static Recorded<string> Hanging { get; } = [];
 
+    /// <summary>The tasks that were told of a pause.</summary>
+    public static Recorded<string> Paused { get; } = [];
+
     /// <summary>Called before each poll of a task, by connector and index.</summary>
     public static ConcurrentDictionary<string, Action> PollHooks { get; } = [];
 
@@ -155,6 +158,12 @@ public sealed class CountingSource : SourceConnector
                     Headers = [new Header("square", Schema.Int64, number * number)],
                 }),
             ];
+        }
+
+        public override ValueTask PausedAsync(CancellationToken cancellation)
+        {
+            Paused.Add(_name);
+            return ValueTask.CompletedTask;
         }
 
         public override ValueTask ArrivedAsync(IReadOnlyList<SourceRecord> records, CancellationToken cancellation)
