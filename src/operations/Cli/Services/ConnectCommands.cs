@@ -20,8 +20,7 @@ internal static class ConnectCommands
         CreateRestartCommand(),
         CreateStateChangeCommand("pause", "pause connectors, and keep their tasks", "PUT", "/pause", "Paused"),
         CreateStateChangeCommand("resume", "resume connectors", "PUT", "/resume", "Resumed"),
-        CreateStateChangeCommand(
-            "stop", "end the tasks of connectors, which can be resumed", "PUT", "/stop", "Stopped"),
+        CreateStopCommand(),
         CreateDeleteCommand(),
     };
 
@@ -136,6 +135,21 @@ internal static class ConnectCommands
         }, service: Service.Connect) { names, failed };
     }
 
+    private static ClusterCommand CreateStopCommand()
+    {
+        var names = CreateNamesArgument(ArgumentArity.OneOrMore);
+        return new ClusterCommand("stop", "end the tasks of connectors, which can be resumed", async session =>
+        {
+            foreach (var name in session.Get(names))
+            {
+                var warnings = await ReplicationSlotWarning.FindAsync(session.Http, name).ConfigureAwait(false);
+                await session.Http.RequestAsync(HttpMethod.Put, $"{GetConnectorPath(name)}/stop").ConfigureAwait(false);
+                session.Warn(warnings);
+                session.Output.WriteResult($"Stopped the connector '{name}'.", ("connector", name));
+            }
+        }, service: Service.Connect) { names };
+    }
+
     private static ClusterCommand CreateDeleteCommand()
     {
         var names = CreateNamesArgument(ArgumentArity.OneOrMore);
@@ -145,7 +159,9 @@ internal static class ConnectCommands
             session.Confirm(yes, $"This deletes {string.Join(", ", session.Get(names))}.");
             foreach (var name in session.Get(names))
             {
+                var warnings = await ReplicationSlotWarning.FindAsync(session.Http, name).ConfigureAwait(false);
                 await session.Http.RequestAsync(HttpMethod.Delete, GetConnectorPath(name)).ConfigureAwait(false);
+                session.Warn(warnings);
                 session.Output.WriteResult($"Deleted the connector '{name}'.", ("connector", name));
             }
         }, service: Service.Connect) { names, yes };
