@@ -12,7 +12,7 @@ namespace Milena.Connect.Runtime;
 internal sealed class SinkGaps(DropLog drops, SinkPositions positions)
 {
     private readonly ConcurrentQueue<(TopicPartition Partition, long Offset, long NextOffset)> _gaps = [];
-    private readonly Dictionary<TopicPartition, long> _countedEnds = [];
+    private readonly Dictionary<TopicPartition, (Guid TopicId, long Offset)> _countedEnds = [];
 
     /// <summary>Notes offsets that the consumer has passed over. Thread-safe.</summary>
     public void Add(TopicPartition partition, long offset, long nextOffset) =>
@@ -24,18 +24,31 @@ internal sealed class SinkGaps(DropLog drops, SinkPositions positions)
         while (_gaps.TryDequeue(out var gap))
         {
             // The consumer can meet a gap twice: from the group's offset, and again after the sink's seek.
-            if (_countedEnds.GetValueOrDefault(gap.Partition) != gap.NextOffset)
+            // More records may have been deleted in between.
+            var topicId = consumer.GetReadTopicId(gap.Partition);
+            var countedEnd = FindCountedEnd(gap.Partition, topicId, gap.NextOffset);
+            if (countedEnd < gap.NextOffset)
             {
                 // A sink that stores its offsets seeks to just after its last record. The group's offset may be
                 // further, past records that a transform has filtered, and those were not lost.
                 var committedOffset = await FindCommittedAsync(consumer, gap.Partition, cancellation);
-                drops.AddSkipped(gap.Partition, Math.Max(gap.Offset, committedOffset), gap.NextOffset);
-                _countedEnds[gap.Partition] = gap.NextOffset;
+                var firstUncounted = Math.Max(gap.Offset, countedEnd);
+                drops.AddSkipped(gap.Partition, Math.Max(firstUncounted, committedOffset), gap.NextOffset);
+                _countedEnds[gap.Partition] = (topicId, gap.NextOffset);
             }
 
             // Advance past the gap. Otherwise every restart would count it again until the partition got a new record.
             positions.MarkDelivered(new SinkPartition(gap.Partition.Topic, gap.Partition.Partition), gap.NextOffset);
         }
+    }
+
+    /// <param name="topicId">Empty if the consumer does not know it.</param>
+    /// <returns>0 if no gap was counted, or only one of an earlier topic with this name.</returns>
+    private long FindCountedEnd(TopicPartition partition, Guid topicId, long logStartOffset)
+    {
+        var counted = _countedEnds.GetValueOrDefault(partition);
+        var hasOtherId = counted.TopicId != Guid.Empty && topicId != Guid.Empty && counted.TopicId != topicId;
+        return hasOtherId || counted.Offset > logStartOffset ? 0 : counted.Offset;
     }
 
     private static async Task<long> FindCommittedAsync(
