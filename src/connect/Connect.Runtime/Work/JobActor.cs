@@ -82,7 +82,7 @@ internal sealed partial class JobActor : ReceiveActor
             // A connector also divides its work again by itself, and that must not end an alert that no user has seen.
             if (_startedSettingsVersion is { } started && started != spec.SettingsVersion)
             {
-                _publisher.ClearDataLosses(_id);
+                ClearAlerts();
             }
 
             _startedSettingsVersion = spec.SettingsVersion;
@@ -101,7 +101,7 @@ internal sealed partial class JobActor : ReceiveActor
         if (!restart.OnlyFailed || hasFailed)
         {
             _publisher.Set(_id, PluginStatus.Restarting);
-            _publisher.ClearDataLosses(_id);
+            ClearAlerts();
             ResetAndRestart();
         }
     }
@@ -148,13 +148,17 @@ internal sealed partial class JobActor : ReceiveActor
                 ended => EndsWithError(_logger, ended.Exception!.GetBaseException(), _id),
                 TaskContinuationOptions.OnlyOnFaulted);
 
-    /// <summary>
-    /// Restarts after a request or configuration change, and clears earlier failures and recent drops.
-    /// </summary>
+    /// <summary>Ends the alerts about lost data and dropped records, because a user has acted.</summary>
+    private void ClearAlerts()
+    {
+        _publisher.ClearDataLosses(_id);
+        _drops.ClearRecent(_id);
+    }
+
+    /// <summary>Restarts after a request or configuration change, and clears earlier failures.</summary>
     private void ResetAndRestart()
     {
         _failureCount = 0;
-        _drops.ClearRecent(_id);
         _failureTracker.Set(_id, FailureTracker.Restarts, reason: null);
         ReplaceRun();
     }

@@ -24,7 +24,7 @@ internal sealed class JobDrops : IDisposable
     }
 
     /// <summary>
-    /// Begins to count for a job that has come to this worker. The total continues that of the job's last status.
+    /// Begins to count for a job that has come to this worker. The counts continue those of the job's last status.
     /// </summary>
     public void Begin(JobId job)
     {
@@ -61,7 +61,13 @@ internal sealed class JobDrops : IDisposable
     {
         lock (_lock)
         {
-            ClearRecent(job);
+            if (job.Task is null)
+            {
+                // A stopped connector keeps its status, in which nothing would ever end the alert.
+                Find(job)?.ClearRecent();
+            }
+
+            PublishReport(job);
             _counters.Remove(job);
         }
     }

@@ -195,7 +195,10 @@ internal sealed partial class StatusPublisher(ConnectStore store, string worker,
         var stored = store.Statuses.Find(job.Connector, job.Task);
         var losses = stored?.Notes.Where(note => DataLossNotes.IsDataLoss(note.Key)) ?? [];
         var otherNotes = status.Notes.RemoveRange(status.Notes.Keys.Where(DataLossNotes.IsDataLoss));
-        return status with { Notes = otherNotes.SetItems(losses) };
+
+        // Without a task's counts in its first status, a crash before the next one would reset them.
+        var dropped = job.Task is null ? status.Dropped : stored?.Dropped;
+        return status with { Notes = otherNotes.SetItems(losses), Dropped = dropped };
     }
 
     /// <summary>Queues a record for the status topic, in place of a waiting one with the same key.</summary>

@@ -4,7 +4,7 @@ namespace Milena.Platform;
 
 /// <summary>Counts the records that a query or task reads and drops. Thread-safe.</summary>
 /// <param name="earlier">
-/// The report from the previous owner of the query or task. It provides the initial total and last cause.
+/// The report from the previous owner of the query or task. Its counts and its last cause are continued.
 /// </param>
 internal sealed class DropCounter(TimeProvider time, DropReport? earlier = null)
 {
@@ -17,7 +17,7 @@ internal sealed class DropCounter(TimeProvider time, DropReport? earlier = null)
     /// <summary>
     /// The counts of the minutes of <see cref="DropReport.Window"/> and of the current one, oldest first.
     /// </summary>
-    private readonly Queue<Minute> _minutes = [];
+    private readonly Queue<Minute> _minutes = new(RestoreRecentCounts(earlier, time));
     private Minute? _current;
     private long _total = earlier?.Total ?? 0;
     private DropCause? _last = earlier?.Last;
@@ -78,6 +78,19 @@ internal sealed class DropCounter(TimeProvider time, DropReport? earlier = null)
             return new DropReport(
                 _total, _minutes.Sum(minute => minute.Dropped), _minutes.Sum(minute => minute.Read), _last);
         }
+    }
+
+    /// <summary>A report does not say when each record was dropped, so all expire with the last one.</summary>
+    private static Minute[] RestoreRecentCounts(DropReport? earlier, TimeProvider time)
+    {
+        if (earlier is not { Recent: > 0, Last: { } last })
+        {
+            return [];
+        }
+
+        var ageMs = Math.Max(0, time.GetUtcNow().ToUnixTimeMilliseconds() - last.Timestamp);
+        var number = -(ageMs / TimeSpan.MillisecondsPerMinute);
+        return [new Minute(number) { Dropped = earlier.Recent, Read = earlier.RecentRead }];
     }
 
     private static string? TruncateText(string? text)

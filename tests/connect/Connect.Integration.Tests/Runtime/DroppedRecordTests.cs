@@ -3,6 +3,7 @@ using Milena.Client;
 using Milena.Connect.Api;
 using Milena.Connect.Integration.Tests.Runtime.Plugins;
 using Milena.Model;
+using Milena.Support;
 
 namespace Milena.Connect.Integration.Tests.Runtime;
 
@@ -137,6 +138,58 @@ public sealed class DroppedRecordTests(ConnectInTest connect) : IClassFixture<Co
         await connect.CreateAsync("twice", ("connector.class", typeof(KeepingSink).FullName!), ("topics", "twice"));
 
         await WhenDroppedAsync("twice", 11, recent: 11);
+    }
+
+    [Fact]
+    public async Task A_range_of_deleted_records_that_grows_counts_each_record_once()
+    {
+        var partition = new TopicPartition("growing", 0);
+        await Task.WhenAll(
+            Enumerable.Range(0, 21)
+                .Select(async number => await connect.Client.SendAsync("growing", "1", $"{number}")));
+        await connect.Client.Admin.DeleteRecordsAsync(partition, 10);
+        var hasSought = false;
+        KeepingSink.Hooks["growing"] = async (context, records) =>
+        {
+            if (records.Count > 0 && !hasSought)
+            {
+                hasSought = true;
+                await connect.Client.Admin.DeleteRecordsAsync(partition, 20);
+                context.Seek(new SinkPartition("growing", 0), 0);
+            }
+        };
+        KeepingSink.StoredOffsets["growing"] = 0;
+        await connect.CreateAsync("growing", ("connector.class", typeof(KeepingSink).FullName!), ("topics", "growing"));
+
+        var status = await connect.WhenStatusAsync(
+            "growing", current => current.GetRawText().Contains("went on at offset 20", StringComparison.Ordinal));
+
+        Assert.Equal(20, FindDroppedRecords(status)!.Value.GetProperty("total").GetInt32());
+    }
+
+    [Fact]
+    public async Task Recent_drops_still_count_after_a_task_has_moved_to_another_worker()
+    {
+        await using var own = new ConnectInTest();
+        await own.InitializeAsync();
+        await own.CreateAsync(
+            "moving",
+            ("connector.class", typeof(CountingSource).FullName!),
+            ("topic", "numbers"),
+            ("errors.tolerance", "all"),
+            ("transforms", "extract"),
+            ("transforms.extract.type", "ExtractField$Value"),
+            ("transforms.extract.field", "price"));
+        await CountingSource.WhenStoredAsync("moving-0", 10).InTime();
+
+        await own.StopWorkerAsync(own.Worker);
+        await own.StartWorkerAsync();
+
+        var status = await own.WhenStatusAsync(
+            "moving", current => current.GetRawText().Contains("It begins after 10", StringComparison.Ordinal));
+        var dropped = FindDroppedRecords(status);
+        Assert.Equal(10, dropped?.GetProperty("total").GetInt32());
+        Assert.Equal(10, dropped?.GetProperty("recent").GetInt32());
     }
 
     private static JsonElement? FindDroppedRecords(JsonElement status)
