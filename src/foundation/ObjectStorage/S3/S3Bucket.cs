@@ -88,8 +88,11 @@ public sealed class S3Bucket(S3Settings settings, S3SettingNames names) : Bucket
             .ConfigureAwait(false);
         return new Download(response.ResponseStream, response.ContentLength, response.ETag, response)
         {
+            // A proxy may change the case of header names.
             Metadata = response.Metadata.Keys.ToDictionary(
-                header => header[MetadataPrefix.Length..], header => response.Metadata[header]),
+                header => header[MetadataPrefix.Length..],
+                header => response.Metadata[header],
+                StringComparer.OrdinalIgnoreCase),
         };
     }
 
