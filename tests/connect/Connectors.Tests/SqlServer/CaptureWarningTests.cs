@@ -54,32 +54,35 @@ public sealed class CaptureWarningTests
     }
 
     [Fact]
-    public async Task A_partitioned_table_is_reported_until_its_partitions_cannot_be_switched()
+    public async Task A_partitioned_table_has_a_notice_until_its_partitions_cannot_be_switched()
     {
-        const string Subject = "partition switches";
         await using var db = new CapturedTables();
-        if (db.StandIn is null)
-        {
-            db.Run(
-                "CREATE PARTITION FUNCTION halves (int) AS RANGE LEFT FOR VALUES (1)",
-                "CREATE PARTITION SCHEME by_id AS PARTITION halves ALL TO ([PRIMARY])");
-        }
-
-        db.Commit("CREATE TABLE dbo.parts (id int PRIMARY KEY) ON by_id (id)");
-        db.Enable("parts", "parts");
-        await db.StartWithTableAsync();
-        await db.ReadNothingUntilAsync(() => db.Failures.GetValueOrDefault(Subject) is not null);
-        Assert.EndsWith("Tables: dbo.parts.", db.Failures[Subject]);
+        await StartWithPartitionedTableAsync(db);
+        Assert.EndsWith("Tables: dbo.parts.", db.Notes["partitions"]);
+        Assert.False(db.Failures.ContainsKey("partition switches"));
 
         db.Commit(
             "EXEC sys.sp_cdc_enable_table @source_schema = 'dbo', @source_name = 'parts', @role_name = NULL, "
             + "@capture_instance = 'blocking', @allow_partition_switch = 0");
         db.Commit("INSERT INTO dbo.t (id, a) VALUES (1, 'new')");
         await db.ExpectAsync("c 1|new");
-        Assert.NotNull(db.Failures[Subject]);
+        Assert.NotNull(db.Notes["partitions"]);
 
         db.Disable("parts", "parts");
-        await db.ReadNothingUntilAsync(() => db.Failures[Subject] is null);
+        await db.ReadNothingUntilAsync(() => db.Notes["partitions"] is null);
+    }
+
+    [Fact]
+    public async Task A_partitioned_table_raises_an_alert_when_a_partition_is_switched()
+    {
+        await using var db = new CapturedTables();
+        db.Commit("CREATE TABLE dbo.archive (id int PRIMARY KEY)");
+        await StartWithPartitionedTableAsync(db);
+
+        db.Commit("ALTER TABLE dbo.parts SWITCH PARTITION 1 TO dbo.archive");
+
+        await db.ReadNothingUntilAsync(() => db.Failures.ContainsKey("partition switches"));
+        Assert.EndsWith("Tables: dbo.parts.", db.Failures["partition switches"]);
     }
 
     [Fact]
@@ -91,5 +94,20 @@ public sealed class CaptureWarningTests
         new CaptureWarnings(db, TimeProvider.System).CheckDroppedTables(captures, "7,8");
 
         Assert.EndsWith(": object 8.", db.Failures["definitions"]);
+    }
+
+    private static async Task StartWithPartitionedTableAsync(CapturedTables db)
+    {
+        if (db.StandIn is null)
+        {
+            db.Run(
+                "CREATE PARTITION FUNCTION halves (int) AS RANGE LEFT FOR VALUES (1)",
+                "CREATE PARTITION SCHEME by_id AS PARTITION halves ALL TO ([PRIMARY])");
+        }
+
+        db.Commit("CREATE TABLE dbo.parts (id int PRIMARY KEY) ON by_id (id)");
+        db.Enable("parts", "parts");
+        await db.StartWithTableAsync();
+        await db.ReadNothingUntilAsync(() => db.Notes.GetValueOrDefault("partitions") is not null);
     }
 }

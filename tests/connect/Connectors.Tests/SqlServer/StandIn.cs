@@ -84,6 +84,9 @@ internal sealed class StandIn : IDisposable
                 }
 
                 break;
+            case AlterTableSwitchStatement move:
+                MarkTableModified(move);
+                break;
             case AlterTableAddTableElementStatement add:
                 AddColumns(MarkTableModified(add), add.Definition);
                 break;

@@ -10,6 +10,7 @@ internal sealed class CaptureWarnings(IPluginContext context, TimeProvider time)
 
     private readonly Dictionary<string, string> _namesById = [];
     private readonly NameList _droppedTables = new();
+    private readonly NameList _alteredTables = new();
 
     /// <summary>The columns that each capture instance lacked when it was first seen, perhaps on purpose.</summary>
     private readonly Dictionary<int, List<string>> _omittedColumnsById = [];
@@ -66,18 +67,37 @@ internal sealed class CaptureWarnings(IPluginContext context, TimeProvider time)
         }
 
         await CheckColumnsAsync(catalog, captures, cancellation);
-        ReportSwitchableTables(await catalog.ListSwitchableTablesAsync(captures, cancellation));
+        ReportSwitchableTables(await catalog.ListSwitchableTablesAsync(captures, cancellation), captures);
         _checkedInstances = captures.Instances;
     }
 
-    /// <summary>A switch leaves no rows in the change tables, so only its possibility can be reported.</summary>
-    private void ReportSwitchableTables(List<SourceTable> tables)
+    /// <summary>
+    /// The server allows switches by default, so that alone raises no alert. A switch leaves no rows in the change
+    /// tables. Its only trace is that the table was altered.
+    /// </summary>
+    private void ReportSwitchableTables(List<SourceTable> tables, Captures captures)
     {
-        var sentence = "Rows that ALTER TABLE ... SWITCH moves in or out get no records. To forbid that, replace the "
-            + "capture instance with one that has @allow_partition_switch = 0. "
-            + $"Tables: {new NameList().Add(tables.Select(table => $"{table}"))}.";
-        context.ReportDataLoss("partition switches", tables.Count == 0 ? null : sentence);
+        const string Effect = "Rows that ALTER TABLE ... SWITCH moves in or out get no records.";
+        var notice = $"{Effect} To forbid that, replace the capture instance with one that has "
+            + $"@allow_partition_switch = 0. Tables: {new NameList().Add(tables.Select(table => $"{table}"))}.";
+        context.ReportStatus("partitions", tables.Count == 0 ? null : notice);
+
+        var alteredNames = captures.Instances
+            .Where(instance => tables.Contains(instance.Table) && WasAltered(instance))
+            .Select(instance => $"{instance.Table}")
+            .Distinct()
+            .ToList();
+        if (alteredNames.Count > 0)
+        {
+            context.ReportDataLoss(
+                "partition switches",
+                $"Partitioned tables were altered. {Effect} Changes of columns or indexes raise this alert too. "
+                + $"Tables: {_alteredTables.Add(alteredNames)}.");
+        }
     }
+
+    private bool WasAltered(CaptureInstance instance) =>
+        _checkedInstances?.Any(earlier => earlier.Id == instance.Id && earlier.Version != instance.Version) == true;
 
     private async Task CheckColumnsAsync(Catalog catalog, Captures captures, CancellationToken cancellation)
     {
