@@ -54,11 +54,11 @@ internal sealed partial class PostgresTask : ChangeTask
 
     /// <summary>
     /// Closes the stream, because a server that shuts down waits until its readers have confirmed everything. A
-    /// snapshot stays open: it blocks no shutdown, and would have to start over.
+    /// snapshot that would have to start over keeps its connections.
     /// </summary>
     public override async ValueTask PausedAsync(CancellationToken cancellation)
     {
-        if (_pause is null && _source!.IsPastSnapshot)
+        if (_pause is null && _source!.CanSuspend)
         {
             await SuspendAsync();
             var ending = new CancellationTokenSource();

@@ -50,6 +50,11 @@ internal sealed class IncrementalSnapshot(
     /// <summary>How long a stream that has no changes may wait before it looks at <see cref="IsDue"/> again.</summary>
     public TimeSpan Tick => _pendingTables.Count > 0 || _listing is not null ? BusyTick : IdleTick;
 
+    /// <summary>
+    /// Whether a new stream would read the current table from its start again. Other threads may read this property.
+    /// </summary>
+    public bool WouldStartOver => _upperBound?.Table is { KeyOrder: null } || _refreshes.HasOpenRefresh;
+
     private bool IsListingDue => _listing?.IsCompleted ?? Environment.TickCount64 >= _nextListing;
 
     private bool IsReadDue => _pendingTables.Count > 0 && Environment.TickCount64 >= _nextRead;

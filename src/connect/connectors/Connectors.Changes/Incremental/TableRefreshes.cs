@@ -10,6 +10,8 @@ internal sealed class TableRefreshes(ChangeSettings settings)
     private readonly List<ListedTable> _begun = [];
     private (string Topic, RefreshStep Step)? _unsentStep;
 
+    public bool HasOpenRefresh => _begun.Count > 0;
+
     /// <summary>Whether a table has no refresh, or has been altered since its refresh began.</summary>
     public bool MustBegin(ListedTable table) =>
         settings.SyncsTables && !_begun.Exists(begun => begun.HasSameName(table) && begun.Version == table.Version);

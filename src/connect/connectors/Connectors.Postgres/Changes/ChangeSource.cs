@@ -44,8 +44,9 @@ internal sealed class ChangeSource(
     /// <summary>Whether the server sends changes.</summary>
     public bool IsConnected => _replication is not null;
 
-    /// <summary>Whether the snapshot is over, and changes follow.</summary>
-    public bool IsPastSnapshot => StreamsChanges && !IsInitialSnapshotPending;
+    /// <summary>Whether a new connection would continue the stream, and repeat no rows of a snapshot.</summary>
+    public bool CanSuspend =>
+        StreamsChanges && !IsInitialSnapshotPending && _stream is not { WouldRepeatSnapshot: true };
 
     /// <summary>
     /// Whether changes are streamed. A preview never streams, because it must not leave a slot or publication on the

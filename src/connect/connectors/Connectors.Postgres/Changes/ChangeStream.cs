@@ -26,6 +26,7 @@ internal sealed class ChangeStream(
     private readonly Dictionary<uint, CapturedTable?> _tables = [];
     private Position? _resumePosition = from.Transaction is null || from.IsSnapshot ? null : from;
     private TransactionRecords _transaction = null!;
+    private IncrementalSnapshot? _incremental;
     private int _changeCount;
     private bool _isWithinTransaction;
 
@@ -37,6 +38,9 @@ internal sealed class ChangeStream(
     /// before it would repeat the earlier ones.
     /// </summary>
     public bool IsWithinChange { get; private set; }
+
+    /// <inheritdoc cref="IncrementalSnapshot.WouldStartOver"/>
+    public bool WouldRepeatSnapshot => _incremental is { WouldStartOver: true };
 
     /// <summary>
     /// Advances the position past WAL that produced no messages, so that the server can discard that WAL. Safe to call
@@ -73,6 +77,7 @@ internal sealed class ChangeStream(
             notes,
             delivered: () => Math.Max(Position.Commit, (ulong)connection.LastReceivedLsn));
         await using var incremental = new IncrementalSnapshot(settings, envelope, context, progress, chunks);
+        _incremental = incremental;
         var storedProgress = progress.Current;
         await incremental.StartAsync(cancellation);
         if (progress.Current != storedProgress)
