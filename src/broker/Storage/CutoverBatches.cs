@@ -25,45 +25,58 @@ internal sealed class CutoverBatches(
 
     /// <summary>Whether a batch can be appended without <see cref="FindOriginal"/>. Reads no file.</summary>
     public bool IsSurelyNew(in RecordBatchHeader header) =>
-        producers.OwnFromEpoch == 0 || (IsLoaded && FindLoadedOriginal(header) is null);
+        producers.OwnFromEpoch == 0 || (IsLoaded && FindMirroredBatches(header.ProducerId).Length == 0);
 
     /// <returns>Null unless the log has this very batch from the source.</returns>
     /// <exception cref="LogIOException">The log cannot be read.</exception>
-    public RecordBatchHeader? FindOriginal(in RecordBatchHeader header)
+    public RecordBatchHeader? FindOriginal(in RecordBatchHeader header, ReadOnlySpan<byte> batch)
     {
         if (!IsLoaded)
         {
             LoadBatches();
         }
 
-        return FindLoadedOriginal(header);
-    }
-
-    private bool IsLoaded => _loadedFor == (producers.OwnFromEpoch, segments.Truncations);
-
-    private RecordBatchHeader? FindLoadedOriginal(in RecordBatchHeader header)
-    {
-        if (!_batchesByProducer.TryGetValue(header.ProducerId, out var batches))
+        foreach (var mirrored in FindMirroredBatches(header.ProducerId))
         {
-            return null;
-        }
-
-        // Once the producer has written here, its sequences decide.
-        if (producers.Producers.ContainsKey(header.ProducerId))
-        {
-            _batchesByProducer.Remove(header.ProducerId);
-            return null;
-        }
-
-        foreach (var batch in batches)
-        {
-            if (batch.Crc == header.Crc && batch.BaseSequence == header.BaseSequence)
+            if (mirrored.BaseSequence == header.BaseSequence && HasSameCrc(mirrored, header, batch))
             {
-                return batch;
+                return mirrored;
             }
         }
 
         return null;
+    }
+
+    private bool IsLoaded => _loadedFor == (producers.OwnFromEpoch, segments.Truncations);
+
+    private static bool HasSameCrc(in RecordBatchHeader mirrored, in RecordBatchHeader header, ReadOnlySpan<byte> batch)
+    {
+        if (mirrored.TimestampType != TimestampType.LogAppendTime)
+        {
+            return mirrored.Crc == header.Crc;
+        }
+
+        // Each leader puts its own time into the batch, so compare with the time of the source's leader.
+        var restamped = batch.ToArray();
+        RecordBatchHeader.StampLogAppendTime(restamped, mirrored.MaxTimestamp);
+        return mirrored.Crc == RecordBatchHeader.ComputeCrc(restamped);
+    }
+
+    private RecordBatchHeader[] FindMirroredBatches(long producerId)
+    {
+        if (!_batchesByProducer.TryGetValue(producerId, out var batches))
+        {
+            return [];
+        }
+
+        // Once the producer has written here, its sequences decide.
+        if (producers.Producers.ContainsKey(producerId))
+        {
+            _batchesByProducer.Remove(producerId);
+            return [];
+        }
+
+        return batches;
     }
 
     private void LoadBatches()

@@ -20,6 +20,7 @@ internal sealed class LogAppender(
     private const int BytesNeededForRoll = 32 << 10;
 
     private readonly CutoverBatches _cutoverBatches = new(folder, segments, offsets, epochs, producers.States);
+    private readonly FailbackBatches _failbackBatches = new(segments, producers.States);
     private long _rollJitterMs = ChooseRollJitterMs(folder);
 
     /// <inheritdoc cref="Log.Append"/>
@@ -40,6 +41,12 @@ internal sealed class LogAppender(
         var marker = TryReadMarker(header, batch);
         if (header.HasProducerId)
         {
+            // This comes first, because the log may know the producer with a sequence from before the cutover.
+            if (_failbackBatches.FindReplayOffset(header) is { } replayOffset)
+            {
+                return CreateResult(header with { BaseOffset = replayOffset }) with { IsDuplicate = true };
+            }
+
             var error = producers.States.ValidateBatch(
                 header, origin, marker, entry, out var original, out var message);
             if (error == ErrorCode.DuplicateSequenceNumber)
@@ -52,12 +59,13 @@ internal sealed class LogAppender(
                 return Reject(error, message);
             }
 
-            if (!_cutoverBatches.IsSurelyNew(header) && _cutoverBatches.FindOriginal(header) is { } mirrored)
+            if (!_cutoverBatches.IsSurelyNew(header) && _cutoverBatches.FindOriginal(header, batch) is { } mirrored)
             {
                 return CreateResult(mirrored) with { IsDuplicate = true };
             }
         }
 
+        var sent = header;
         header = Stamp(batch, header, leaderEpoch, pendingRecords: 0);
         try
         {
@@ -76,6 +84,8 @@ internal sealed class LogAppender(
         {
             throw FailAppend(error);
         }
+
+        _failbackBatches.TrackAppend(sent, header.BaseOffset);
         return CreateResult(header);
     }
 
@@ -92,10 +102,13 @@ internal sealed class LogAppender(
         return stamped;
     }
 
+    /// <remarks>False for a failback's replay, because only <see cref="AppendAsLeader"/> remembers it.</remarks>
     public bool IsNextInProducerSequence(in RecordBatchHeader header) =>
         producers.States.ValidateBatch(header, AppendOrigin.Client, marker: null, Log.AnyTransaction, out _, out _)
             == ErrorCode.None
-        && _cutoverBatches.IsSurelyNew(header);
+        && _cutoverBatches.IsSurelyNew(header)
+        && !FailbackReplay.HasReplayProducer(header)
+        && _failbackBatches.FindReplayOffset(header) is null;
 
     /// <summary>Whether a stamped batch begins neither a segment nor a leader epoch.</summary>
     public bool ContinuesActiveSegment(in RecordBatchHeader header, int pendingBytes) =>

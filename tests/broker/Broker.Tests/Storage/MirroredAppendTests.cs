@@ -102,6 +102,23 @@ public sealed class MirroredAppendTests
     }
 
     [Fact]
+    public void A_mirrored_batch_with_log_append_time_is_stored_once_if_it_is_resent()
+    {
+        var nowMs = _fixture.Time.NowMs;
+        Mirror(Build(createdMs: 1, appendedMs: nowMs));
+
+        Assert.True(_fixture.Log.Append(Build(createdMs: 1, appendedMs: nowMs + 5), 1).IsDuplicate);
+        Assert.False(_fixture.Log.Append(Build(createdMs: 2, appendedMs: nowMs + 5), 1).IsDuplicate);
+
+        static byte[] Build(long createdMs, long appendedMs)
+        {
+            var batch = Batches.Idempotent(Producer, epoch: 0, sequence: 0, timestampMs: createdMs);
+            RecordBatchHeader.StampLogAppendTime(batch, appendedMs);
+            return batch;
+        }
+    }
+
+    [Fact]
     public void An_open_mirrored_transaction_survives_a_restart_and_is_aborted_by_its_marker()
     {
         Mirror(Batches.Plain(), Batches.Idempotent(Producer, 3, 0, transactional: true));
