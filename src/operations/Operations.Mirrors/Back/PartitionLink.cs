@@ -118,6 +118,12 @@ internal sealed class PartitionLink(MilenaClient client, TopicDescription topic,
         async Task<long> ProduceBatchAsync(byte[] batch)
         {
             RecordBatchHeader.SetBaseOffset(batch, 0);
+            if (!IsMilenaAfter040(connection))
+            {
+                // The field holds the original CRC (see FailbackReplay), which other brokers do not expect.
+                RecordBatchHeader.SetLeaderEpoch(batch, RecordBatchHeader.None);
+            }
+
             var request = new ProduceRequest
             {
                 TransactionalId = transactionalId,
@@ -155,8 +161,8 @@ internal sealed class PartitionLink(MilenaClient client, TopicDescription topic,
         const int MaxOffsetsPerBatch = 1 << 30;
         var connection = await Cluster.ConnectAsync(Leader, ConnectionUse.Calls, cancellation, lane);
 
-        // Brokers without this API restore only topics with a key index, or none.
-        if (from < end && connection.VersionOf(ApiKey.PauseCommits) < 0)
+        // Other brokers restore only topics with a key index, or none.
+        if (from < end && !IsMilenaAfter040(connection))
         {
             throw new MirrorRejectedException(
                 $"{Name}: the records from offset {from} to {end - 1} were deleted here before they flowed back. "
@@ -167,6 +173,19 @@ internal sealed class PartitionLink(MilenaClient client, TopicDescription topic,
         {
             var count = (int)Math.Min(end - offset, MaxOffsetsPerBatch);
             await RestoreBatchAsync(connection, EmptyBatch.Create(offset, count, RecordBatchHeader.None), cancellation);
+        }
+    }
+
+    private static bool IsMilenaAfter040(IBrokerConnection connection)
+    {
+        try
+        {
+            return connection.VersionOf(ApiKey.PauseCommits) >= 0;
+        }
+        catch (NotSupportedException)
+        {
+            // This is how a connection says that its broker lacks an API.
+            return false;
         }
     }
 

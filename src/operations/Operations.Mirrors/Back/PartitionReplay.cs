@@ -194,9 +194,14 @@ internal sealed class PartitionReplay(
             }
 
             var sequence = RecordBatchHeader.AddSequence(writer.Sequence, (int)(offset - first.BaseOffset));
-            batches.Add(
-                (header with { ProducerId = writer.Id, ProducerEpoch = writer.Epoch, BaseSequence = sequence },
-                    bytes.ToArray()));
+            var replayed = header with
+            {
+                LeaderEpoch = FailbackReplay.EncodeOriginalCrc(header),
+                ProducerId = writer.Id,
+                ProducerEpoch = writer.Epoch,
+                BaseSequence = sequence,
+            };
+            batches.Add((replayed, bytes.ToArray()));
             offset = header.NextOffset;
         }
 
@@ -223,7 +228,7 @@ internal sealed class PartitionReplay(
 
     private static byte[] RewriteHeader((RecordBatchHeader Header, byte[] Bytes) batch)
     {
-        (batch.Header with { LeaderEpoch = RecordBatchHeader.None }).Write(batch.Bytes);
+        batch.Header.Write(batch.Bytes);
         RecordBatchHeader.SetCrc(batch.Bytes);
         return batch.Bytes;
     }

@@ -9,11 +9,8 @@ namespace Milena.Operations.Mirrors.Back;
 /// <param name="settled">An offset up to which both logs are known to agree, with no transaction open.</param>
 internal sealed class SourceTail(long settled)
 {
-    /// <summary>
-    /// The base of the synthetic producer ids for non-transactional (plain) batches. Clusters assign ids upward from 0
-    /// and never reach this range.
-    /// </summary>
-    private const long FirstPlainProducer = 1L << 62;
+    /// <summary>The base of the synthetic producer ids for non-transactional (plain) batches.</summary>
+    private const long FirstPlainProducer = FailbackReplay.FirstProducerId;
 
     private readonly Dictionary<long, OpenTransaction> _openTransactions = [];
 

@@ -1,6 +1,7 @@
 using Milena.Client;
 using Milena.Model;
 using Milena.Operations.Mirrors;
+using Milena.Operations.Mirrors.Back;
 using Milena.Support;
 using Milena.Wire;
 
@@ -68,6 +69,26 @@ public sealed class FailbackTests(TwoClusters clusters) : IAsyncLifetime
         await Backlogs.WriteFinalRecordAsync(Target, Name);
         await FinishFailbackAsync(Name);
         await Backlogs.AssertSameAsync(Target, Source, Name);
+    }
+
+    [Fact]
+    public async Task A_batch_that_its_producer_resends_after_the_failback_is_stored_once()
+    {
+        const string Name = "back-resent";
+        await MirrorAndCutOverAsync(Name);
+        var offset = await ProduceAsync(Target, sequence: 0);
+        await FinishFailbackAsync(Name);
+
+        Assert.Equal(offset, await ProduceAsync(Source, sequence: 0));
+        Assert.Equal(offset + 1, await ProduceAsync(Source, sequence: 1));
+
+        static async Task<long> ProduceAsync(MilenaClient client, int sequence)
+        {
+            var link = new PartitionLink(client, await client.Admin.DescribeTopicAsync(Name), partition: 0, lane: -1);
+            var batch = Batches.Idempotent(1_000_000, epoch: 0, sequence);
+            var responses = await link.ProduceAsync([batch], transactionalId: null, hasEpochs: false, Wait.Token());
+            return await responses[0];
+        }
     }
 
     [Fact]
