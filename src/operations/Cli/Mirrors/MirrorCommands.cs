@@ -174,11 +174,9 @@ internal static class MirrorCommands
                 var switched = await admin.SwitchMirrorAsync(
                     mirror, names, session.Get(forceNow), timeout, session.Stopped).ConfigureAwait(false);
                 PrintCutover(session, switched);
-                var warnings = await ProducerWarnings.FindAsync(admin, described, names, forcedTopics.Count > 0)
-                    .ConfigureAwait(false);
-                PrintWarnings(session, warnings);
                 if (forcedTopics.Count > 0)
                 {
+                    PrintWarnings(session, ForcedCutoverWarnings.Find(described));
                     PrintWarnings(session, MirrorDrill.NextStepsOf(described));
                 }
             }
@@ -341,7 +339,7 @@ internal static class MirrorCommands
                 ' ',
                 [
                     $"The source has all records of {FormatTopics(topics)}. Write there; this cluster follows.",
-                    "A batch that a producer of this cluster resends there is stored twice.",
+                    "Unless the source runs Milena 0.5.0 or later, a batch that is resent there is stored twice.",
                     .. notes,
                 ]);
         }

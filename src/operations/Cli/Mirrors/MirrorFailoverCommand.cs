@@ -46,9 +46,7 @@ internal static class MirrorFailoverCommand
             var (switched, notes) =
                 await MirrorFailover.RunAsync(session.Admin, name, topics, session.Stopped).ConfigureAwait(false);
             MirrorCommands.PrintCutover(session, switched);
-            var warnings =
-                await ProducerWarnings.FindAsync(session.Admin, mirror, topics, isForced: true).ConfigureAwait(false);
-            MirrorCommands.PrintWarnings(session, warnings);
+            MirrorCommands.PrintWarnings(session, ForcedCutoverWarnings.Find(mirror));
             ReportNotes(session, notes);
         }
         catch (MirrorRejectedException e)

@@ -31,7 +31,7 @@ internal static class MirrorReports
             new("source", mirror => mirror.Source),
             new("topics", mirror => mirror.Topics.Count),
             new(GetHealthFieldName(session), mirror => FormatHealth(session, mirror.Health)),
-            new("summary", mirror => mirror.Summary)));
+            new("summary", mirror => FormatSummary(session, mirror))));
 
     public static ClusterCommand CreateStatusCommand()
     {
@@ -107,7 +107,7 @@ internal static class MirrorReports
             ("mirror", mirror.Name),
             ("source", mirror.Source),
             (GetHealthFieldName(session), FormatHealth(session, mirror.Health)),
-            ("summary", mirror.Summary),
+            ("summary", FormatSummary(session, mirror)),
             ("topics", CreateTopicsTable(session, mirror)),
         ];
         if (withPartitions)
@@ -190,11 +190,21 @@ internal static class MirrorReports
     private static string GetHealthFieldName(Session session) => session.Output.IsJson ? "verdict" : "health";
 
     /// <inheritdoc cref="GetHealthFieldName"/>
-    private static string FormatHealth(Session session, MirrorHealth health) => health switch
+    private static string FormatHealth(Session session, MirrorHealth health) =>
+        session.Output.IsJson ? MirrorStatus.WordsOf(health) : MirrorStatus.Describe(health);
+
+    /// <inheritdoc cref="GetHealthFieldName"/>
+    private static string FormatSummary(Session session, MirrorStatus mirror)
     {
-        MirrorHealth.InStep => session.Output.IsJson ? "in step" : "in sync",
-        _ => MirrorStatus.WordsOf(health),
-    };
+        var countsTopics = mirror.Summary.StartsWith("Topics: ", StringComparison.Ordinal);
+        if (!countsTopics)
+        {
+            return mirror.Summary;
+        }
+
+        var inSync = MirrorStatus.Describe(MirrorHealth.InStep);
+        return mirror.Summary.Replace(inSync, FormatHealth(session, MirrorHealth.InStep), StringComparison.Ordinal);
+    }
 
     private static string FormatState(MirrorState state) => state switch
     {

@@ -108,16 +108,21 @@ internal sealed class RuleGuard(
             return null;
         }
 
-        var example = LocalTopics
+        // Applications' topics come first, so that those of the services do not hide them.
+        var covered = LocalTopics
             .Where(topic => !topic.StartsWith("__", StringComparison.Ordinal) && MatchesResource(rule, topic))
-            .Min(StringComparer.Ordinal);
-        if (example is null)
+            .OrderBy(topic => !AllTopics.TakesTopic(topic))
+            .ThenBy(topic => topic, StringComparer.Ordinal)
+            .ToList();
+        if (covered.Count == 0)
         {
             return null;
         }
 
         return new MirrorNote(
-            RuleText.Of(rule), $"Here it also applies to topics that do not come from the source, such as {example}.");
+            RuleText.Of(rule),
+            $"Here it also applies to topics that do not come from the source: {Diagnostics.Checks.Names(covered)}. "
+                + $"To delete it here for good: {RuleText.CommandToDelete(rule)}");
     }
 
     private bool IsLimitedByUncopiedDenial(AclRule rule) => source

@@ -18,6 +18,8 @@ internal sealed class OffsetCopier : IMirrorCopier
     private readonly Dictionary<(string Group, string Topic), long> _commitTimesOnBothSides = [];
     private readonly GroupPositions _positions = new();
     private readonly ReturnPositions _failbackPositions = new();
+    private readonly DeletedOffsets _deletedOffsets = new();
+    private readonly SharedNodeIds _sharedNodeIds = new();
 
     public string Kind => "groups";
 
@@ -48,6 +50,7 @@ internal sealed class OffsetCopier : IMirrorCopier
                 .ConfigureAwait(false);
             var source = await transfer.ReadSourceAsync(localGroups.Select(group => group.Id), areShare, cancellation)
                 .ConfigureAwait(false);
+            _deletedOffsets.Track(context, localGroups, source);
             var heldBack =
                 await _positions.HoldAsync(context, localGroups, source, outputs: null, onlyLost: false, cancellation);
             await transfer.WriteAsync(localGroups, source, heldBack, cancellation).ConfigureAwait(false);
@@ -60,6 +63,8 @@ internal sealed class OffsetCopier : IMirrorCopier
                 await FindReadOnBothSidesAsync(context, chunk, localGroups, cancellation).ConfigureAwait(false));
         }
 
+        var copied = listed.Where(group => ShouldCopyGroup(context.Settings, group.Id)).ToList();
+        _deletedOffsets.Retain(copied.Select(group => group.Id), context.Time);
         _positions.Retain(listed.Select(group => group.Id));
         await SkippedRecords.UpdateMarksAsync(context, _positions, cancellation);
         await _positions.SaveRewindPointsAsync(context, cancellation);
@@ -75,6 +80,8 @@ internal sealed class OffsetCopier : IMirrorCopier
             .. transfer.Notes,
             .. pending,
             .. failbackNotes,
+            .. _deletedOffsets.CreateNotes(),
+            .. await _sharedNodeIds.DescribeAsync(context, copied, cancellation),
             .. DescribeUnmatchedGroups(context, listed),
             .. await DescribeUnmirroredTopicsAsync(context, cancellation),
         ];
@@ -243,7 +250,8 @@ internal sealed class OffsetCopier : IMirrorCopier
         }
 
         var names = Diagnostics.Checks.Names(unmirrored);
-        return [new("other topics", $"They are not mirrored, so groups continue without results in them: {names}.")];
+        var text = $"They are not mirrored, so groups continue without results in them: {names}.";
+        return [new(NoteSubjects.OtherTopics, text)];
     }
 
     private static bool IsAboutToBeMirrored(MirrorContext context, string topic) =>

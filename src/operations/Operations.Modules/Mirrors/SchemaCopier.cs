@@ -41,7 +41,11 @@ internal sealed class SchemaCopier(SourceRegistries registries) : IMirrorCopier,
     public async Task<IReadOnlyList<MirrorNote>> CopyAsync(MirrorContext context, CancellationToken cancellation)
     {
         var notes = await RunRoundAloneAsync(context, cancellation);
-        return [.. notes.Select(note => new MirrorNote(note.Subject, note.Text, note.IsConflict))];
+        return
+        [
+            .. notes.Select(note => new MirrorNote(note.Subject, note.Text, note.IsConflict)),
+            .. await SharedSlot.DescribeAsync(context, cancellation),
+        ];
     }
 
     public async Task CopyToSourceAsync(MirrorContext context, CancellationToken cancellation)
@@ -50,7 +54,7 @@ internal sealed class SchemaCopier(SourceRegistries registries) : IMirrorCopier,
         var topics = context.Topics.Select(topic => (topic.Id, topic.Epoch)).ToHashSet();
         if (endOffset != _returnedEndOffset || !topics.SetEquals(_returnedTopics))
         {
-            await CopyAsync(context, cancellation);
+            await RunRoundAloneAsync(context, cancellation);
             _returnedEndOffset = endOffset;
             _returnedTopics = topics;
         }

@@ -171,9 +171,12 @@ public sealed record MirrorStatus(
             mirror.Rounds, mirror);
     }
 
-    /// <summary>Returns the display text of a health state, such as "in step".</summary>
+    /// <summary>Returns the name that a health state has in JSON and metrics, such as "in step".</summary>
     public static string WordsOf(MirrorHealth health) =>
         health == MirrorHealth.InStep ? "in step" : health.ToString().ToLowerInvariant();
+
+    /// <summary>Returns the display text of a health state, such as "in sync".</summary>
+    internal static string Describe(MirrorHealth health) => health == MirrorHealth.InStep ? "in sync" : WordsOf(health);
 
     /// <summary>Marks the status as unknown, because without a quorum a former leader may still be reporting.</summary>
     internal MirrorStatus WithoutQuorum()
@@ -258,7 +261,7 @@ public sealed record MirrorStatus(
             .Max();
         var counts = topics.CountBy(topic => topic.Health)
             .OrderBy(pair => pair.Key)
-            .Select(pair => $"{pair.Value} {WordsOf(pair.Key)}");
+            .Select(pair => $"{pair.Value} {Describe(pair.Key)}");
         return (worst, $"Topics: {string.Join(", ", counts)}.");
     }
 }

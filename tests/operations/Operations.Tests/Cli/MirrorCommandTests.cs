@@ -56,6 +56,8 @@ public sealed class MirrorCommandTests(MilenaFixture milena) : CommandTest(milen
         using var json = JsonDocument.Parse(
             (await RunAsync("mirror", "status", "old", "--partitions", "--output", "json")).Succeeded());
         Assert.Equal("in step", json.RootElement.GetProperty("verdict").GetString());
+        Assert.Equal("Topics: 2 in step.", json.RootElement.GetProperty("summary").GetString());
+        Assert.DoesNotContain("in step", status.Output, StringComparison.Ordinal);
         Assert.True(json.RootElement.GetProperty("partitions")[0].TryGetProperty("secondsSinceAnswer", out _));
         Assert.Matches("(?m)^topics +paymnets +no +It matches no topic", status.Succeeded());
         Assert.Matches(@"(?m)^ssl.key.password +\(hidden\)$", status.Output);
@@ -96,7 +98,7 @@ public sealed class MirrorCommandTests(MilenaFixture milena) : CommandTest(milen
         Assert.StartsWith("orders: The source had no extra records.", setAside.Output, StringComparison.Ordinal);
         Assert.Equal(
             "The source has all records of orders. Write there; this cluster follows. "
-                + "A batch that a producer of this cluster resends there is stored twice.\n",
+                + "Unless the source runs Milena 0.5.0 or later, a batch that is resent there is stored twice.\n",
             (await RunAsync("mirror", "back", "old", "orders", "--finish", "--wait", "3m")).Succeeded());
         (await RunAsync("mirror", "back", "old", "--all", "--finish")).Succeeded();
         (await RunAsync("mirror", "switch", "old", "orders", "--wait", "3m")).Succeeded();
@@ -120,26 +122,27 @@ public sealed class MirrorCommandTests(MilenaFixture milena) : CommandTest(milen
     }
 
     [SkippableFact]
-    public async Task Cutovers_and_failbacks_warn_of_repeated_batches_and_of_state_that_stays()
+    public async Task Cutovers_and_failbacks_warn_of_results_and_state_that_stay()
     {
         Skip.IfNot(TestProfile.IsNightly, "It starts two more brokers.");
-        await using var source = await MilenaTestBroker.StartAsync(new TestBrokerOptions { Topics = ["a", "b", "c"] });
+        await using var source =
+            await MilenaTestBroker.StartAsync(new TestBrokerOptions { Topics = ["a", "b", "c", "results"] });
         await using var target = await MilenaTestBroker.StartAsync();
-        await source.Client.Admin.AlterConfigAsync(
-            ConfigResource.Topic("a"), "message.timestamp.type", "LogAppendTime");
         var copied = new Dictionary<TopicPartition, long> { [new("c", 0)] = 0 };
         (await source.Client.Admin.AlterGroupOffsetsAsync("_confluent-ksql-query_0", copied)).ThrowIfFailed();
         await RunMirrorAsync(
-            "start", "--from", source.BootstrapServers, "--topics", "*", "--groups", "*",
+            "start", "--from", source.BootstrapServers, "--topics", "a,b,c", "--groups", "*",
             "--set", "switch.quiet.ms=1");
         await Wait.UntilAsync(() => target.Client.Admin.DescribeMirrorsAsync(), found => found[0].Topics.Count == 3);
+        await target.RunRoundAsync("old", MirrorEvents.Groups);
 
-        var cutover = await RunMirrorAsync("switch", "--all", "--wait", "3m");
+        await RunMirrorAsync("switch", "b", "c", "--wait", "3m");
+        var cutover = await RunMirrorAsync("switch", "a", "--now", "--wait", "3m");
         var offsets = new Dictionary<TopicPartition, long> { [new("b", 0)] = 0 };
         (await target.Client.Admin.AlterGroupOffsetsAsync("_confluent-ksql-query_1", offsets)).ThrowIfFailed();
         var failback = await RunMirrorAsync("back", "b", "c", "--finish", "--wait", "3m");
 
-        Assert.Contains("because of LogAppendTime in: a.", cutover.Errors, StringComparison.Ordinal);
+        Assert.Contains("without results in them: results.", cutover.Errors, StringComparison.Ordinal);
         Assert.Matches("queries that read b here.*RESUME id REBUILD;", failback.Output);
         Assert.NotEmpty(await target.Client.Admin.ListGroupOffsetsAsync("_confluent-ksql-query_0"));
         Assert.DoesNotContain("queries that read c here", failback.Output, StringComparison.Ordinal);

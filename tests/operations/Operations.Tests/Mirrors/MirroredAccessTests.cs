@@ -164,6 +164,20 @@ public sealed class MirroredAccessTests
     }
 
     [Fact]
+    public void A_copied_wildcard_names_the_own_topics_that_it_opens()
+    {
+        var guard = new RuleGuard([], [], new HashSet<AclRule>(), isOpen: false)
+        {
+            LocalTopics = ["__consumer_offsets", "_schemas", "salaries"],
+        };
+
+        var note = guard.FindEffectOnOwnTopics(Reads with { ResourceName = "*" });
+
+        Assert.Contains("from the source: salaries, _schemas.", note!.Text, StringComparison.Ordinal);
+        Assert.Null(guard.FindEffectOnOwnTopics(Reads with { Pattern = AclPattern.Prefixed }));
+    }
+
+    [Fact]
     public void A_write_denial_for_everyone_is_not_copied_but_other_denials_are()
     {
         Assert.False(Guard([]).FindObjectionToAdding(DenyAllWrites)?.IsWarning);

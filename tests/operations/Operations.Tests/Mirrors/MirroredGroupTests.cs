@@ -101,6 +101,36 @@ public sealed class MirroredGroupTests(TwoClusters clusters) : IAsyncLifetime
     }
 
     [Fact]
+    public async Task Offsets_that_are_deleted_on_the_target_come_back_with_a_note()
+    {
+        var name = await StartAsync("g-deleted");
+        await CommitAsync(Source, name, name, new(7));
+        await WhenCopiedAsync(Target, name, new(7));
+        await clusters.Target.RunRoundAsync(name);
+        Assert.False(HasNote(await clusters.Target.StatusAsync(name), "copied again"));
+
+        (await Target.Admin.DeleteGroupsAsync([name])).ThrowIfFailed();
+
+        await clusters.Target.WhenReportedAsync(name, MirrorEvents.Groups, status => HasNote(status, "copied again"));
+        await WhenCopiedAsync(Target, name, new(7));
+    }
+
+    [Fact]
+    public async Task A_group_of_librdkafka_is_named_if_the_clusters_share_a_node_id()
+    {
+        var name = await StartAsync("g-library");
+        await using var client = MilenaClient.Connect(clusters.Source.BootstrapServers, new() { ClientId = "rdkafka" });
+        var options = Members with { OffsetReset = OffsetReset.Earliest };
+        await using var other = Source.CreateConsumer<string, string>([name], $"{name}-other", options);
+        await using var consumer = client.CreateConsumer<string, string>([name], name, options);
+        await other.NextAsync(_timeout);
+        await consumer.NextAsync(_timeout);
+
+        await clusters.Target.WhenReportedAsync(
+            name, MirrorEvents.Groups, status => HasNote(status, $"when they move: {name}."));
+    }
+
+    [Fact]
     public async Task Offsets_of_a_recreated_source_topic_are_not_copied()
     {
         var name = await StartAsync("g-anew");
@@ -295,6 +325,9 @@ public sealed class MirroredGroupTests(TwoClusters clusters) : IAsyncLifetime
             () => GetCommittedOffsetAsync(cluster, group ?? name, name),
             found => found == expected,
             expected: $"{expected}");
+
+    private static bool HasNote(MirrorStatus status, string text) =>
+        status.Rounds.SelectMany(round => round.Notes).Any(note => note.Text.Contains(text, StringComparison.Ordinal));
 
     private async Task<string> StartAsync(string name, params (string Name, string Value)[] settings)
     {
