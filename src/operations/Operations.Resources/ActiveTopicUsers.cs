@@ -1,14 +1,17 @@
 using Milena.Client;
 using Milena.Model;
+using Milena.Operations.Groups;
 
 namespace Milena.Operations.Resources;
 
-/// <summary>The running applications that a resource file does not describe, as far as their groups show.</summary>
-internal sealed class ActiveTopicUsers(List<GroupDescription> groups)
+/// <summary>The applications that a resource file does not describe, as far as their groups show.</summary>
+/// <param name="laggingGroups">By topic, the groups that have yet to read some of its records.</param>
+internal sealed class ActiveTopicUsers(List<GroupDescription> groups, ILookup<string, string> laggingGroups)
 {
     /// <summary>Groups that this client may not describe are left out.</summary>
+    /// <param name="topics">The topics whose users are needed.</param>
     public static async Task<ActiveTopicUsers> ReadAsync(
-        AdminClient admin, ResourceSet wanted, CancellationToken cancellation)
+        AdminClient admin, ResourceSet wanted, HashSet<string> topics, CancellationToken cancellation)
     {
         var listed = await admin.ListGroupsAsync(cancellation: cancellation);
         var ids = listed.Select(group => group.Id).Where(id => !IsManagedByFile(id, wanted));
@@ -20,12 +23,35 @@ internal sealed class ActiveTopicUsers(List<GroupDescription> groups)
             throw failure;
         }
 
-        return new([.. described.Values.Values.Where(group => group.Members.Count > 0)]);
+        var lagging = await FindLaggingGroupsAsync(admin, described.Values.Keys, topics, cancellation);
+        return new([.. described.Values.Values], lagging);
     }
 
-    /// <returns>A group that reads the topic or keeps its state there; null if there is none.</returns>
+    /// <returns>A group that reads the topic, has lag in it, or keeps its state there; null for none.</returns>
     public string? FindGroup(string topic) =>
-        groups.Find(group => ReadsTopic(group, topic) || OwnsTopic(group, topic))?.Id;
+        groups.Find(group => ReadsTopic(group, topic) || OwnsTopic(group, topic))?.Id
+        ?? laggingGroups[topic].Min(StringComparer.Ordinal);
+
+    private static async Task<ILookup<string, string>> FindLaggingGroupsAsync(
+        AdminClient admin, IEnumerable<string> groups, HashSet<string> topics, CancellationToken cancellation)
+    {
+        var positions = (await admin.OffsetsOfGroupsAsync(groups, cancellation))
+            .SelectMany(
+                group => group.Value, (group, offset) => (Group: group.Key, Partition: offset.Key, offset.Value.Offset))
+            .Where(position => topics.Contains(position.Partition.Topic))
+            .ToList();
+        var latest = positions.Select(position => position.Partition)
+            .Distinct()
+            .ToDictionary(partition => partition, _ => OffsetSpec.Latest);
+        var ends = (await admin.ListOffsetsAsync(latest, readCommitted: false, cancellation)).Values;
+
+        // A partition whose end is not known may have unread records.
+        return positions.Where(position => position.Offset < FindEnd(position.Partition))
+            .ToLookup(position => position.Partition.Topic, position => position.Group);
+
+        long FindEnd(TopicPartition partition) =>
+            ends.TryGetValue(partition, out var end) ? end.Offset ?? long.MaxValue : long.MaxValue;
+    }
 
     /// <summary>The plan itself ends these connectors and queries, or spares their topics.</summary>
     private static bool IsManagedByFile(string group, ResourceSet wanted)

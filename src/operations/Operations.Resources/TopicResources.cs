@@ -112,7 +112,8 @@ internal sealed partial class TopicResources(ResourceServers servers)
             .Where(topic => !plan.UsedTopics.Contains(topic.Name))
             .ToList();
         var checksUse = obsolete.Count > 0 && plan.Options is { Prune: true, PrunesTopicsInUse: false };
-        var users = checksUse ? await ActiveTopicUsers.ReadAsync(servers.Admin, wanted, cancellation) : null;
+        var names = obsolete.Select(topic => topic.Name).ToHashSet();
+        var users = checksUse ? await ActiveTopicUsers.ReadAsync(servers.Admin, wanted, names, cancellation) : null;
         foreach (var topic in obsolete)
         {
             plan.Delete(Kind, topic.Name, "All its records are deleted.", stop => DeleteTopicAsync(topic, stop));
@@ -121,7 +122,7 @@ internal sealed partial class TopicResources(ResourceServers servers)
                 plan.Reject(
                     null,
                     $"The topic '{topic.Name}' cannot be pruned while the group '{group}' uses it. Add the topic to "
-                        + "the file, stop the group, or add --prune-in-use.");
+                        + "the file, stop and delete the group, or add --prune-in-use.");
             }
         }
     }
