@@ -51,6 +51,15 @@ public sealed class ClusterRestore(MilenaClient client, IBackupStore store)
             notes.Add(expiry);
         }
 
+        if (DisplacedSinks.Describe(plans) is { } risk)
+        {
+            notes.Add(risk);
+            if (!options.CheckOnly)
+            {
+                options.ConfirmRisk?.Invoke(risk);
+            }
+        }
+
         var groups = new GroupRestore(_admin, notes);
         if (options.CheckOnly)
         {

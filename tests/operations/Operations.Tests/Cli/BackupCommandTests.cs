@@ -195,6 +195,35 @@ public sealed class BackupCommandTests(BackupCommandTests.Source milena)
         (await Client.Admin.DeleteTopicsAsync([topic, other])).ThrowIfFailed();
     }
 
+    [Fact]
+    public async Task Restore_asks_before_it_starts_a_sink_on_records_with_new_offsets()
+    {
+        var topic = NewName("sunk");
+        var jobs = $"{topic}-connect-configs";
+        var group = $"connect-{topic}";
+        foreach (var name in new[] { topic, jobs })
+        {
+            await Client.Admin.CreateTopicAsync(name, partitions: 1);
+            await Client.SendAsync(name, "key", "value");
+        }
+
+        var offsets = new Dictionary<TopicPartition, long> { [new(topic, 0)] = 1 };
+        (await Client.Admin.AlterGroupOffsetsAsync(group, offsets)).ThrowIfFailed();
+        Assert.Equal(0, (await RunAsync("backup", _folder, "--topics", $"{topic}*")).ExitCode);
+
+        var withoutSink = await RunAsync("restore", _folder, "--append", "--topics", topic, "--dry-run");
+        var refused = await RunAsync("restore", _folder, "--append");
+        var ends = await Client.Admin.ListOffsetsAsync(topic, OffsetSpec.Latest);
+        var confirmed = await RunAsync("restore", _folder, "--append", "--yes");
+        (await Client.Admin.DeleteGroupsAsync([group])).ThrowIfFailed();
+        (await Client.Admin.DeleteTopicsAsync([topic, jobs])).ThrowIfFailed();
+
+        Assert.DoesNotContain("These sinks", withoutSink.Errors);
+        Assert.Contains($"their records get new offsets: {topic}.", refused.Errors);
+        Assert.Equal(1, ends[0].Offset);
+        Assert.Equal(0, confirmed.ExitCode);
+    }
+
     private async Task<(int ExitCode, string Errors)> TryRestoreAsync()
     {
         var run = await RunAsync("restore", _folder, "--append");
