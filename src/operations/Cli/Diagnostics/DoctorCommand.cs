@@ -1,5 +1,6 @@
 using System.CommandLine;
 using System.Net;
+using Milena.Cli.Services;
 using Milena.Cli.Tables;
 using Milena.Client;
 using Milena.Operations.Diagnostics;
@@ -17,13 +18,17 @@ internal static class DoctorCommand
             Description = "the data directory of a node on this machine, whose disk is looked at too"
         };
         var json = new Option<bool>("--json") { Description = "the same as --output json" };
+        var worker = CreateUrlOption(Service.Connect);
+        var sql = CreateUrlOption(Service.Sql);
         return new ClusterCommand(
             "doctor", "tell what endangers a cluster and its machine, and what to do", async session =>
             {
                 var output = session.Get(json) ? new Output(session.Terminal.Output, isJson: true) : session.Output;
                 var inspectsMachine = session.Get(data) is not null || IsOnThisMachine(session.Server);
                 var machine = inspectsMachine ? ReadMachineFacts(session.Get(data)) : null;
-                var (facts, connectionFailure) = await ReadClusterFactsAsync(session, machine).ConfigureAwait(false);
+                var work = CreateWorkReader(session, ParseUrl(session, worker), ParseUrl(session, sql));
+                var (facts, connectionFailure) =
+                    await ReadClusterFactsAsync(session, machine, work).ConfigureAwait(false);
                 List<Finding> findings = [.. Checks.Check(facts)];
                 if (connectionFailure is not null)
                 {
@@ -54,8 +59,20 @@ internal static class DoctorCommand
                     : ExitCodes.Success;
             }, "The greatest danger comes first. Ends with 1 if something is serious. It changes nothing, "
             + "and looks at the machine if the server is on it, or --data is given.")
-        { data, json };
+        { data, worker, sql, json };
     }
+
+    private static Option<string?> CreateUrlOption(Service service) => new(service.Option)
+    {
+        HelpName = "URL",
+        Description = $"the {service.Name} to check too, if no broker runs one",
+    };
+
+    private static Uri? ParseUrl(Session session, Option<string?> option) =>
+        session.Get(option) is { } url ? ServiceConnections.ParseUrl(url, option.Name) : null;
+
+    private static WorkReader CreateWorkReader(Session session, Uri? worker, Uri? sql) =>
+        new(() => worker, () => sql, address => ServiceConnections.Open(address, session.Settings));
 
     private static MachineFacts ReadMachineFacts(string? dataDirectory)
     {
@@ -74,11 +91,11 @@ internal static class DoctorCommand
     /// why.
     /// </summary>
     private static async Task<(Facts Facts, Finding? ConnectionFailure)> ReadClusterFactsAsync(
-        Session session, MachineFacts? machine)
+        Session session, MachineFacts? machine, WorkReader work)
     {
         if (session.Server.Contains("://", StringComparison.Ordinal))
         {
-            return (await new FactsReader(session.Client, session.Settings.Security)
+            return (await new FactsReader(session.Client, session.Settings.Security, work)
                 .ReadAsync(machine, session.Stopped)
                 .ConfigureAwait(false),
                 null);
@@ -90,7 +107,7 @@ internal static class DoctorCommand
             session.Server, session.Settings.Security, unreachable, new WaitIndicator(session.Terminal));
         await using var client = MilenaClient.Connect(transport, session.Server, session.Settings.Client);
         using var stop = CancellationTokenSource.CreateLinkedTokenSource(session.Stopped);
-        var reader = new FactsReader(client, session.Settings.Security)
+        var reader = new FactsReader(client, session.Settings.Security, work)
         {
             Health = new(client.Admin, transport.WhenUnreachable),
         };

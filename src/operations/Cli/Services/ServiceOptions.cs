@@ -90,7 +90,11 @@ internal sealed class ServiceConnections(Session session, Func<Service, string?>
 
     /// <summary>Creates a client with the given base address. The caller disposes it.</summary>
     /// <param name="option">The name of the option that supplied the URL, for error messages.</param>
-    public static HttpClient Open(string url, string option, ClientSettings settings)
+    public static HttpClient Open(string url, string option, ClientSettings settings) =>
+        Open(ParseUrl(url, option), settings);
+
+    /// <inheritdoc cref="Open(string, string, ClientSettings)" path="/param"/>
+    public static Uri ParseUrl(string url, string option)
     {
         if (!Uri.TryCreate(url.TrimEnd('/') + "/", UriKind.Absolute, out var address)
             || address.Scheme is not ("http" or "https"))
@@ -98,6 +102,12 @@ internal sealed class ServiceConnections(Session session, Func<Service, string?>
             throw new CommandException($"{option} takes a URL that begins with http:// or https://.");
         }
 
+        return address;
+    }
+
+    /// <inheritdoc cref="Open(string, string, ClientSettings)" path="/summary"/>
+    public static HttpClient Open(Uri address, ClientSettings settings)
+    {
         var http = ServiceHttp.Open(address, settings);
         // Strip the credentials, because error messages include the address.
         http.BaseAddress = new UriBuilder(address) { UserName = "", Password = "" }.Uri;

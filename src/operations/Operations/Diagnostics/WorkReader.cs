@@ -8,31 +8,51 @@ using Milena.Platform;
 namespace Milena.Operations.Diagnostics;
 
 /// <summary>Asks a Connect worker and an SQL server over HTTP for the cluster's connectors and queries.</summary>
-/// <param name="connect">The worker's address; null where there is none to ask.</param>
-/// <param name="sql">The SQL server's address; null where there is none to ask.</param>
-/// <param name="handler">Sends the requests to both. The caller disposes it.</param>
-public sealed class WorkReader(Func<Uri?> connect, Func<Uri?> sql, Func<HttpMessageHandler> handler)
+public sealed class WorkReader
 {
     private static readonly TimeSpan Timeout = ResponseTimeout.FromSeconds(5);
 
-    public bool HasConnect => connect() is not null;
+    private readonly Func<Uri?> _connect;
+    private readonly Func<Uri?> _sql;
+    private readonly Func<Uri, HttpClient> _openClient;
 
-    public bool HasSql => sql() is not null;
+    /// <param name="connect">The worker's address; null where there is none to ask.</param>
+    /// <param name="sql">The SQL server's address; null where there is none to ask.</param>
+    /// <param name="handler">Sends the requests to both. The caller disposes it.</param>
+    public WorkReader(Func<Uri?> connect, Func<Uri?> sql, Func<HttpMessageHandler> handler)
+        : this(connect, sql, address => OpenClient(handler(), address))
+    {
+    }
+
+    /// <param name="openClient">Creates a client with this base address. The reader disposes it.</param>
+    internal WorkReader(Func<Uri?> connect, Func<Uri?> sql, Func<Uri, HttpClient> openClient)
+    {
+        _connect = connect;
+        _sql = sql;
+        _openClient = openClient;
+    }
+
+    public bool HasConnect => _connect() is not null;
+
+    public bool HasSql => _sql() is not null;
 
     public Task<Listing<ConnectorStatus>> ConnectorsAsync(CancellationToken cancellation) =>
         FetchListingAsync(
-            connect(),
+            _connect(),
             (http, deadline) => new ConnectorAdministration(http, http.BaseAddress!).ListAsync(deadline),
             cancellation);
 
     public Task<Listing<CatalogQuery>> QueriesAsync(CancellationToken cancellation) => FetchListingAsync(
-        sql(),
+        _sql(),
         async (http, deadline) =>
         {
             using var client = new SqlClient(http);
             return await SqlCatalog.LoadQueriesAsync(client, deadline).ConfigureAwait(false);
         },
         cancellation);
+
+    private static HttpClient OpenClient(HttpMessageHandler handler, Uri address) =>
+        HttpClientFactory.CreateClient(handler, new HttpClientOptions { BaseAddress = address }, disposeHandler: false);
 
     private async Task<Listing<T>> FetchListingAsync<T>(
         Uri? service, Func<HttpClient, CancellationToken, Task<IReadOnlyList<T>>> fetch, CancellationToken cancellation)
@@ -42,8 +62,7 @@ public sealed class WorkReader(Func<Uri?> connect, Func<Uri?> sql, Func<HttpMess
             return new([]);
         }
 
-        using var http = HttpClientFactory.CreateClient(
-            handler(), new HttpClientOptions { BaseAddress = service }, disposeHandler: false);
+        using var http = _openClient(service);
         using var deadline = CancellationTokenSource.CreateLinkedTokenSource(cancellation);
         deadline.CancelAfter(Timeout);
         try
