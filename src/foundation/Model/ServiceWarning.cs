@@ -9,4 +9,7 @@ public sealed record ServiceWarning(string About, string Problem, string Remedy)
 {
     /// <summary>The id of the affected query; null if the problem concerns the whole service.</summary>
     public string? Query { get; init; }
+
+    /// <summary>True if the state may be intended. It then raises no alert, and only <c>doctor</c> names it.</summary>
+    public bool IsNotice { get; init; }
 }

@@ -103,6 +103,7 @@ public sealed class NodeContext
     [
         .. All<OnDemandService>().SelectMany(service => service.ListServerWarnings()),
         .. Child?.Status?.Warnings ?? [],
+        .. _ports.Values.Select(port => port.Notice).OfType<ServiceWarning>(),
     ];
 
     internal HttpPort PortOf(ServicePort port) => _ports[port.Key];

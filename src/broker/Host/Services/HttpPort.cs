@@ -4,6 +4,7 @@ using System.Net.Sockets;
 using Microsoft.Extensions.Logging;
 using Milena.Host.Configuration;
 using Milena.Host.Modules;
+using Milena.Model;
 using Milena.Platform;
 
 namespace Milena.Host.Services;
@@ -12,6 +13,9 @@ namespace Milena.Host.Services;
 /// <param name="listen">Null if the API is disabled.</param>
 internal sealed partial class HttpPort(ServicePort port, ServiceAddress? listen, ILogger logger)
 {
+    /// <summary>Null unless the node runs without the API, because its default address is taken.</summary>
+    public ServiceWarning? Notice { get; private set; }
+
     /// <summary>Checks that an explicitly configured address is free.</summary>
     /// <exception cref="StartupException">The address cannot be bound.</exception>
     public void Check()
@@ -53,7 +57,9 @@ internal sealed partial class HttpPort(ServicePort port, ServiceAddress? listen,
         }
         catch (SocketException e) when (listen.IsDefault)
         {
-            RunsWithout(logger, port.Noun, listen.Address, e.Message.TrimEnd('.'), port.Option);
+            var reason = e.Message.TrimEnd('.');
+            RunsWithout(logger, port.Noun, listen.Address, reason, port.Option);
+            Notice = CreateNotice(listen.Address, reason);
             return null;
         }
         catch (SocketException e)
@@ -70,6 +76,14 @@ internal sealed partial class HttpPort(ServicePort port, ServiceAddress? listen,
 
     private static bool IsWildcard(IPAddress address) =>
         address.Equals(IPAddress.Any) || address.Equals(IPAddress.IPv6Any);
+
+    private ServiceWarning CreateNotice(HostPort address, string reason)
+    {
+        var problem = $"It runs without the {port.Noun}, because it could not listen on {address}: {reason}.";
+        var remedy = $"Restart it once the port is free, with another address in {port.Option}, "
+            + $"or with '{port.Option} {ServiceAddress.None}'.";
+        return new ServiceWarning($"{port.Key} port", problem, remedy) { IsNotice = true };
+    }
 
     private StartupException CreateBindError(Exception cause) =>
         new($"Cannot listen on {listen!.Address} for the {port.Noun}: {cause.Message.TrimEnd('.')}. "

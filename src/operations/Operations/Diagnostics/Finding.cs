@@ -144,6 +144,7 @@ public static class Checks
         new MixedVersions(),
         new FreeMemory(),
         new SharedProcesses(),
+        new ServiceNotices(),
         new MissingReports(),
         new AbandonedGroups(),
         new AutomaticTopics(),

@@ -8,6 +8,7 @@ internal sealed class ServiceWarnings : ICheck
     public IEnumerable<Finding> Check(Facts facts) =>
         facts.Brokers.SelectMany(broker => broker.Report?.ServiceWarnings ?? [])
             .Concat(facts.ServiceWarnings)
+            .Where(warning => !warning.IsNotice)
             .DistinctBy(warning => warning.About)
             .Select(ToFinding);
 

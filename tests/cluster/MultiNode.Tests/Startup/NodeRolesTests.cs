@@ -176,6 +176,8 @@ public sealed class NodeRolesTests
                 await MilenaNode.StartAsync(configuration, logs, TimeProvider.System, CancellationToken.None);
             Assert.Null(node.AddressOf(RegistryModule.Port));
             Assert.NotNull(node.AddressOf(RestModule.Port));
+            var notice = Assert.Single(node.Context.ListServiceWarnings(), warning => warning.IsNotice);
+            Assert.Contains($"{taken.LocalEndpoint}", notice.Problem, StringComparison.Ordinal);
             Assert.Contains(
                 logs.Messages,
                 message =>

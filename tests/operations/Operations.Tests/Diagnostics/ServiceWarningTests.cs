@@ -26,6 +26,14 @@ public sealed class ServiceWarningTests
         Assert.Equal(new Subject(SubjectKind.Query, "Q"), finding.Subject);
     }
 
+    [Fact]
+    public void A_notice_raises_no_alert()
+    {
+        var notice = new ServiceWarning("sql port", "It is taken.", "Free it.") { IsNotice = true };
+
+        Assert.Empty(new ServiceWarnings().Check(new Facts { ServiceWarnings = [notice] }));
+    }
+
     [SkippableFact]
     [FollowsAdvice(typeof(ServiceWarnings))]
     public async Task Queries_with_wrong_or_vanishing_results_alert_until_their_advice_is_followed()
