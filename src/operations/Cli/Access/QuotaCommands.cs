@@ -44,9 +44,13 @@ internal static class QuotaCommands
         {
             var values = Options.ParseAssignments(session.Get(quotas))
                 .ToDictionary(quota => quota.Key, quota => (double?)ParseQuotaValue(quota.Key, quota.Value));
-            await session.Admin.AlterQuotasAsync(GetRequiredEntity(entity, session), values).ConfigureAwait(false);
-            session.Warn(AccessAdministration.WarningsFor(GetRequiredEntity(entity, session)));
-            session.Output.WriteResult($"Set {string.Join(", ", values.Keys)}.", ("changed", values.Keys));
+            var owner = GetRequiredEntity(entity, session);
+            await session.Admin.AlterQuotasAsync(owner, values).ConfigureAwait(false);
+            session.Warn(AccessAdministration.WarningsFor(owner));
+            var assignments = values.Select(
+                quota => string.Create(CultureInfo.InvariantCulture, $"{quota.Key}={quota.Value}"));
+            session.Output.WriteResult(
+                $"Set {string.Join(", ", assignments)} for {FormatEntity(owner)}.", ("changed", values.Keys));
         }, QuotaNamesHelp) { entity.All, quotas };
     }
 
@@ -56,17 +60,27 @@ internal static class QuotaCommands
         var quotas = new Argument<string[]>("QUOTA") { Arity = ArgumentArity.OneOrMore };
         return new ClusterCommand("reset", "take quotas back", async session =>
         {
+            var owner = GetRequiredEntity(entity, session);
             await session.Admin.AlterQuotasAsync(
-                GetRequiredEntity(entity, session),
+                owner,
                 session.Get(quotas).Distinct().ToDictionary(quota => quota, _ => (double?)null)).ConfigureAwait(false);
             session.Output.WriteResult(
-                $"Reset {string.Join(", ", session.Get(quotas))}.", ("changed", session.Get(quotas)));
+                $"Reset {string.Join(", ", session.Get(quotas))} for {FormatEntity(owner)}.",
+                ("changed", session.Get(quotas)));
         }) { entity.All, quotas };
     }
 
     private static QuotaEntity GetRequiredEntity(EntityOptions entity, Session session) =>
         entity.ReadEntity(session)
         ?? throw new CommandException("Say whose quota it is: --user, --client-id, both, or --ip.");
+
+    private static string FormatEntity(QuotaEntity entity)
+    {
+        (string Noun, string? Name)[] parts =
+            [("user", entity.User), ("client id", entity.ClientId), ("address", entity.Ip)];
+        var named = parts.Where(part => part.Name is not null).Select(part => $"{part.Noun} {part.Name}");
+        return string.Join(" with ", named);
+    }
 
     private static double ParseQuotaValue(string quota, string text)
     {

@@ -44,9 +44,12 @@ public sealed class AccessCommandTests(MilenaFixture milena) : CommandTest(milen
     public async Task Quotas_are_set_listed_and_reset()
     {
         var user = NewName("carol");
-        (await RunAsync(
+        var set = await RunAsync(
             "quota", "set", "--user", user, "--client-id", "default", "producer_byte_rate=1e9",
-            "request_percentage=150.5")).Succeeded();
+            "request_percentage=150.5");
+        Assert.Equal(
+            $"Set producer_byte_rate=1000000000, request_percentage=150.5 for user {user} with client id <default>.\n",
+            set.Succeeded());
         Assert.Equal(
             $$"""
             {"user":"{{user}}","clientId":"<default>","ip":null,"quota":"producer_byte_rate","value":"1000000000"}
