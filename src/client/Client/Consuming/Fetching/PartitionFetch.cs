@@ -513,7 +513,9 @@ internal sealed partial class PartitionFetch(
         var reset = options.OwnTopics.Contains(position.Partition.Topic) ? OffsetReset.Earliest : options.OffsetReset;
         if (reset.GetLookupTimestamp(cluster.Options.Time.GetUtcNow()) is { } timestamp)
         {
-            Resetting(_logger, reason, reset);
+            // A consumer without a group never has a committed offset, so its start is no news.
+            var isStartWithoutGroup = committed is null && offset is null;
+            Resetting(_logger, isStartWithoutGroup ? LogLevel.Debug : LogLevel.Information, reason, reset);
             fetcher.RunLocked(() => position.InvalidateOffset(timestamp));
         }
         else
@@ -559,8 +561,8 @@ internal sealed partial class PartitionFetch(
         Message = "{Partition}: the topic was deleted and made again, and is read from its beginning")]
     private static partial void MadeAgain(ILogger logger, TopicPartition partition);
 
-    [LoggerMessage(Level = LogLevel.Information, Message = "{Reason}, so reading begins at {Reset}")]
-    private static partial void Resetting(ILogger logger, string reason, OffsetReset reset);
+    [LoggerMessage(Message = "{Reason}, so reading begins at {Reset}")]
+    private static partial void Resetting(ILogger logger, LogLevel level, string reason, OffsetReset reset);
 
     [LoggerMessage(Level = LogLevel.Debug, Message = "{Partition} is asked for again: {Code}")]
     private static partial void Rejection(ILogger logger, TopicPartition partition, ErrorCode code);
