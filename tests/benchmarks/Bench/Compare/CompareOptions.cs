@@ -87,6 +87,7 @@ public sealed record CompareOptions
                 continue;
             }
 
+            RejectUnknownOption(arguments[position]);
             var (name, value) = Split(arguments, ref position);
             options = options.ApplyOption(name, value);
         }
@@ -108,6 +109,16 @@ public sealed record CompareOptions
         SystemNames.All.Intersect(Systems).Where(system => CanRun(system) && row.Supports(system, Nodes));
 
     internal int ScaleCount(long count) => (int)Math.Ceiling(count * Scale);
+
+    /// <summary>Runs before a value is looked for, so that an unknown option is not said to need one.</summary>
+    private static void RejectUnknownOption(string argument)
+    {
+        var name = argument.Split('=')[0];
+        if (name.StartsWith("--", StringComparison.Ordinal) && !Help.Contains($"  {name} ", StringComparison.Ordinal))
+        {
+            throw CreateUsageError($"Unknown option '{name}'.");
+        }
+    }
 
     private static string JoinNames(IEnumerable<Row> rows) => string.Join(' ', rows.Select(row => row.Name));
 

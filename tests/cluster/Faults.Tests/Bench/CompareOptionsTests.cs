@@ -42,6 +42,8 @@ public sealed class CompareOptionsTests
     [InlineData("--nodes 2", "1 or 3")]
     [InlineData("--rounds 0", "whole numbers")]
     [InlineData("--baseline=", "needs a value")]
+    [InlineData("--json", "needs a value")]
+    [InlineData("--bogus", "Unknown option '--bogus'")]
     public void Unusable_arguments_are_rejected(string arguments, string reason)
     {
         var error = Assert.Throws<BenchException>(() => CompareOptions.Parse(arguments.Split(' ')));
