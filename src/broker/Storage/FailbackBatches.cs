@@ -7,10 +7,11 @@ namespace Milena.Storage;
 /// other cluster, and then send them again here.
 /// </summary>
 /// <remarks>
-/// Equal records prove nothing, because a producer may send the same ones twice. The original CRC does: it also covers
-/// the producer's id, epoch and sequence. The log does not store it, so another leader does not know it.
+/// A resent batch must pass two checks. The log must hold its very bytes, apart from the producer: any writer can claim
+/// a CRC, and CRCs collide. It must also have the original CRC, which covers the producer's id, epoch and sequence: a
+/// producer may send equal records twice. The log does not store that CRC, so another leader does not know it.
 /// </remarks>
-internal sealed class FailbackBatches(LogSegments segments, ProducerStates producers)
+internal sealed class FailbackBatches(LogSegments segments, ProducerStates producers, LogReader reader)
 {
     /// <summary>Enough for 100 producers with five batches in flight each. It takes 12 KiB.</summary>
     private const int MaxBatches = 500;
@@ -38,8 +39,35 @@ internal sealed class FailbackBatches(LogSegments segments, ProducerStates produ
         _lastOffset = baseOffset + sent.LastOffsetDelta;
     }
 
+    /// <summary>Whether a batch can be appended without <see cref="FindReplayOffset"/>. Reads no file.</summary>
+    public bool IsSurelyNew(in RecordBatchHeader header) => FindOffsetByFingerprint(header) is null;
+
     /// <returns>The base offset of this very batch's replay; null if none is known.</returns>
-    public long? FindReplayOffset(in RecordBatchHeader header)
+    /// <exception cref="LogIOException">The log cannot be read.</exception>
+    public long? FindReplayOffset(in RecordBatchHeader header, ReadOnlySpan<byte> batch)
+    {
+        if (FindOffsetByFingerprint(header) is not { } offset)
+        {
+            return null;
+        }
+
+        return IsStoredAt(offset, header, batch) ? offset : null;
+    }
+
+    private bool IsStoredAt(long offset, in RecordBatchHeader header, ReadOnlySpan<byte> batch)
+    {
+        using var slice = reader.Read(offset, offset + 1, maxBytes: 0, atLeastOneBatch: true, out _);
+        var stored = slice?.ToArray() ?? [];
+        if (RecordBatchHeader.TryRead(stored, out var replay) != ErrorCode.None || replay.BaseOffset != offset)
+        {
+            return false;
+        }
+
+        RecordBatchHeader.SetProducer(stored, header.ProducerId, header.ProducerEpoch, header.BaseSequence);
+        return stored.AsSpan(RecordBatchHeader.AttributesAt).SequenceEqual(batch[RecordBatchHeader.AttributesAt..]);
+    }
+
+    private long? FindOffsetByFingerprint(in RecordBatchHeader header)
     {
         if (_batches.Count == 0 || FailbackReplay.HasReplayProducer(header) || HasWrittenSince(header.ProducerId))
         {

@@ -20,7 +20,7 @@ internal sealed class LogAppender(
     private const int BytesNeededForRoll = 32 << 10;
 
     private readonly CutoverBatches _cutoverBatches = new(folder, segments, offsets, epochs, producers.States);
-    private readonly FailbackBatches _failbackBatches = new(segments, producers.States);
+    private readonly FailbackBatches _failbackBatches = new(segments, producers.States, reader);
     private long _rollJitterMs = ChooseRollJitterMs(folder);
 
     /// <inheritdoc cref="Log.Append"/>
@@ -42,7 +42,7 @@ internal sealed class LogAppender(
         if (header.HasProducerId)
         {
             // This comes first, because the log may know the producer with a sequence from before the cutover.
-            if (_failbackBatches.FindReplayOffset(header) is { } replayOffset)
+            if (_failbackBatches.FindReplayOffset(header, batch) is { } replayOffset)
             {
                 return CreateResult(header with { BaseOffset = replayOffset }) with { IsDuplicate = true };
             }
@@ -108,7 +108,7 @@ internal sealed class LogAppender(
             == ErrorCode.None
         && _cutoverBatches.IsSurelyNew(header)
         && !FailbackReplay.HasReplayProducer(header)
-        && _failbackBatches.FindReplayOffset(header) is null;
+        && _failbackBatches.IsSurelyNew(header);
 
     /// <summary>Whether a stamped batch begins neither a segment nor a leader epoch.</summary>
     public bool ContinuesActiveSegment(in RecordBatchHeader header, int pendingBytes) =>

@@ -18,6 +18,9 @@ internal static class FailbackReplay
 
     /// <param name="sent">The header before the leader has set its epoch.</param>
     /// <returns>Null unless the batch is the replay of an idempotent producer's.</returns>
-    public static uint? FindOriginalCrc(in RecordBatchHeader sent) =>
-        HasReplayProducer(sent) && sent.LeaderEpoch != RecordBatchHeader.None ? (uint)sent.LeaderEpoch : null;
+    public static uint? FindOriginalCrc(in RecordBatchHeader sent)
+    {
+        var isPlainReplay = HasReplayProducer(sent) && !sent.IsTransactional;
+        return isPlainReplay && sent.LeaderEpoch != RecordBatchHeader.None ? (uint)sent.LeaderEpoch : null;
+    }
 }

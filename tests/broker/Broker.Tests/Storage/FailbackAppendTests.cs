@@ -40,6 +40,31 @@ public sealed class FailbackAppendTests
     }
 
     [Fact]
+    public void A_batch_is_stored_if_other_records_came_with_its_crc()
+    {
+        RecordBatchHeader.TryRead(Build(0), out var header);
+        var other = Build(0);
+        other[^2] ^= 1;
+        RecordBatchHeader.SetProducer(other, ReplayProducer, producerEpoch: 0, baseSequence: 0);
+        RecordBatchHeader.SetLeaderEpoch(other, (int)header.Crc);
+        Append(other);
+
+        Assert.Equal(1, Append(Build(0)));
+        Assert.Equal(2, _fixture.Log.LogEndOffset);
+    }
+
+    [Fact]
+    public void The_leader_epoch_of_an_ordinary_producer_is_no_crc()
+    {
+        RecordBatchHeader.TryRead(Build(0), out var header);
+        var other = Batches.Idempotent(Producer + 1, epoch: 0, sequence: 0);
+        RecordBatchHeader.SetLeaderEpoch(other, (int)header.Crc);
+        _fixture.Log.Append(other, 0);
+
+        Assert.Equal(1, Append(Build(0)));
+    }
+
+    [Fact]
     public void A_replayed_batch_that_was_truncated_is_stored_again()
     {
         Replay(Build(0), Build(1));
