@@ -31,6 +31,9 @@ internal sealed class PartitionLink(MilenaClient client, TopicDescription topic,
     /// <summary>The last Produce version that does not require a new epoch for each transaction (KIP-890).</summary>
     private const short LastProduceWithoutEpochs = 11;
 
+    /// <summary>Cached, because asking an older broker's connection costs an exception.</summary>
+    private bool? _isMilenaAfter040;
+
     public ClusterLink Cluster => client.Cluster;
 
     public TopicPartition Name { get; } = new(topic.Name, partition);
@@ -108,22 +111,22 @@ internal sealed class PartitionLink(MilenaClient client, TopicDescription topic,
     {
         var connection = await Cluster.ConnectAsync(Leader, ConnectionUse.Calls, cancellation, lane);
         var maxVersion = transactionalId is null || hasEpochs ? short.MaxValue : LastProduceWithoutEpochs;
-        return
-        [
-            .. batches.Select(
-                batch =>
-                    IsConditionalOnly ? RestoreBatchAsync(connection, batch, cancellation) : ProduceBatchAsync(batch)),
-        ];
+        return [.. batches.Select(SendBatchAsync)];
 
-        async Task<long> ProduceBatchAsync(byte[] batch)
+        Task<long> SendBatchAsync(byte[] batch)
         {
-            RecordBatchHeader.SetBaseOffset(batch, 0);
             if (!IsMilenaAfter040(connection))
             {
                 // The field holds the original CRC (see FailbackReplay), which other brokers do not expect.
                 RecordBatchHeader.SetLeaderEpoch(batch, RecordBatchHeader.None);
             }
 
+            return IsConditionalOnly ? RestoreBatchAsync(connection, batch, cancellation) : ProduceBatchAsync(batch);
+        }
+
+        async Task<long> ProduceBatchAsync(byte[] batch)
+        {
+            RecordBatchHeader.SetBaseOffset(batch, 0);
             var request = new ProduceRequest
             {
                 TransactionalId = transactionalId,
@@ -176,17 +179,19 @@ internal sealed class PartitionLink(MilenaClient client, TopicDescription topic,
         }
     }
 
-    private static bool IsMilenaAfter040(IBrokerConnection connection)
+    private bool IsMilenaAfter040(IBrokerConnection connection)
     {
         try
         {
-            return connection.VersionOf(ApiKey.PauseCommits) >= 0;
+            _isMilenaAfter040 ??= connection.VersionOf(ApiKey.PauseCommits) >= 0;
         }
         catch (NotSupportedException)
         {
             // This is how a connection says that its broker lacks an API.
-            return false;
+            _isMilenaAfter040 = false;
         }
+
+        return _isMilenaAfter040.Value;
     }
 
     private async Task<long> RestoreBatchAsync(
