@@ -22,6 +22,8 @@ internal sealed class SchemaCopier(SourceRegistries registries) : IMirrorCopier,
     /// <summary>Keeps a failback's copy apart from this copier's own rounds.</summary>
     private readonly SemaphoreSlim _copying = new(1);
 
+    private readonly SharedSlot _sharedSlot = new();
+
     /// <summary>The registry's end offset, and the topics' states, before the last copy for a failback.</summary>
     private long _returnedEndOffset = -1;
     private HashSet<(Guid Id, int Epoch)> _returnedTopics = [];
@@ -44,7 +46,7 @@ internal sealed class SchemaCopier(SourceRegistries registries) : IMirrorCopier,
         return
         [
             .. notes.Select(note => new MirrorNote(note.Subject, note.Text, note.IsConflict)),
-            .. await SharedSlot.DescribeAsync(context, cancellation),
+            .. await _sharedSlot.DescribeAsync(context, cancellation),
         ];
     }
 
