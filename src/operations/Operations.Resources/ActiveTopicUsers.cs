@@ -27,10 +27,13 @@ internal sealed class ActiveTopicUsers(List<GroupDescription> groups, ILookup<st
         return new([.. described.Values.Values], lagging);
     }
 
-    /// <returns>A group that reads the topic, has lag in it, or keeps its state there; null for none.</returns>
-    public string? FindGroup(string topic) =>
-        groups.Find(group => ReadsTopic(group, topic) || OwnsTopic(group, topic))?.Id
-        ?? laggingGroups[topic].Min(StringComparer.Ordinal);
+    /// <returns>A running group that reads the topic or keeps its state there; null if there is none.</returns>
+    public string? FindRunningGroup(string topic) =>
+        groups.Find(group => group.Members.Count > 0 && (ReadsTopic(group, topic) || OwnsTopic(group, topic)))?.Id;
+
+    /// <returns>A group, running or not, that has unread records or state in the topic; null for none.</returns>
+    public string? FindDependentGroup(string topic) =>
+        groups.Find(group => OwnsTopic(group, topic))?.Id ?? laggingGroups[topic].Min(StringComparer.Ordinal);
 
     private static async Task<ILookup<string, string>> FindLaggingGroupsAsync(
         AdminClient admin, IEnumerable<string> groups, HashSet<string> topics, CancellationToken cancellation)

@@ -58,7 +58,7 @@ public sealed record PlanOptions(
     /// <summary>If null, a plan that creates or replaces a stream or table cannot prune topics or subjects.</summary>
     public SqlTopicFinder? SqlTopics { get; init; }
 
-    /// <summary>Whether pruning may delete topics that groups read, have lag in, or keep state in.</summary>
+    /// <summary>Whether pruning may delete topics that running groups use.</summary>
     public bool PrunesTopicsInUse { get; init; }
 }
 

@@ -117,12 +117,17 @@ internal sealed partial class TopicResources(ResourceServers servers)
         foreach (var topic in obsolete)
         {
             plan.Delete(Kind, topic.Name, "All its records are deleted.", stop => DeleteTopicAsync(topic, stop));
-            if (users?.FindGroup(topic.Name) is { } group)
+            if (users?.FindRunningGroup(topic.Name) is { } group)
             {
                 plan.Reject(
                     null,
                     $"The topic '{topic.Name}' cannot be pruned while the group '{group}' uses it. Add the topic to "
-                        + "the file, stop and delete the group, or add --prune-in-use.");
+                        + "the file, stop the group, or add --prune-in-use.");
+            }
+            else if (users?.FindDependentGroup(topic.Name) is { } dependent)
+            {
+                // No rejection: the group of a retired application looks like that of one which runs at night.
+                plan.AddNote($"The group '{dependent}' has unread records or state in the topic '{topic.Name}'.");
             }
         }
     }

@@ -287,7 +287,7 @@ internal static class ResourceCommands
 
         private readonly Option<bool> _pruneInUse = new("--prune-in-use")
         {
-            Description = "let --prune delete topics that groups still use",
+            Description = "let --prune delete topics that running groups use",
         };
 
         private readonly Option<bool> _secrets = new("--secrets")

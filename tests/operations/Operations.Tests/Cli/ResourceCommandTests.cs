@@ -17,7 +17,7 @@ public sealed class ResourceCommandTests(WholeNode node)
 {
     private const string Password = "hunter2-of-the-shop";
 
-    /// <summary>Other tests leave groups, queries and connectors on the shared node.</summary>
+    /// <summary>Other tests leave queries and connectors running on the shared node.</summary>
     private const string EvenInUse = "--prune-in-use";
 
     /// <summary>
@@ -55,7 +55,7 @@ public sealed class ResourceCommandTests(WholeNode node)
         // The topic that a query writes to stays, though the file does not name it.
         Assert.DoesNotContain(
             "PAYMENTS_LARGE",
-            AssertSuccess(await node.RunAsync("plan", file, "--prune", EvenInUse)).Output,
+            AssertSuccess(await node.RunAsync("plan", file, "--prune")).Output,
             StringComparison.Ordinal);
     }
 
@@ -220,7 +220,7 @@ public sealed class ResourceCommandTests(WholeNode node)
                 node.Write($"{SchemasWithHistory}\nusers: {{root: {{password: {{file: secrets/archive}}}}}}")));
         var emptyFile = node.Write(
             "{topics: {}, groups: {}, users: {}, rules: [], quotas: [], schemas: {}, connectors: {}, sql: []}");
-        AssertSuccess(await node.RunAsync("apply", emptyFile, "--prune", EvenInUse, "--yes"));
+        AssertSuccess(await node.RunAsync("apply", emptyFile, "--prune", "--yes"));
         var remaining = AssertSuccess(
             await node.RunAsync("export", "--only", "topics,groups,users,rules,quotas,schemas,connectors,sql")).Output;
         Assert.Matches(@"^users:\n  root:\n(    .*\n)+\z", remaining);
@@ -291,12 +291,12 @@ public sealed class ResourceCommandTests(WholeNode node)
             "plan", node.Write($"{text}\n  CREATE STREAM future WITH FUTURE SYNTAX;"), "--prune", "--unchecked-sql");
         Assert.Equal(ExitCodes.Failure, unreadable.ExitCode);
         Assert.Contains("only the server can tell the topic of FUTURE", unreadable.Errors, StringComparison.Ordinal);
-        var emptyFile = node.Write("{topics: {}, connectors: {}, sql: []}");
-        AssertSuccess(await node.RunAsync("apply", emptyFile, "--prune", EvenInUse, "--yes"));
+        AssertSuccess(
+            await node.RunAsync("apply", node.Write("{topics: {}, connectors: {}, sql: []}"), "--prune", "--yes"));
 
         async Task AssertSparedAsync(string file)
         {
-            var deleted = AssertSuccess(await node.RunAsync("plan", node.Write(file), "--prune", EvenInUse)).Lines;
+            var deleted = AssertSuccess(await node.RunAsync("plan", node.Write(file), "--prune")).Lines.ToList();
             Assert.Contains("- topic unused", deleted);
             Assert.DoesNotContain(deleted, line => line.StartsWith("- topic used", StringComparison.Ordinal));
         }
@@ -469,7 +469,7 @@ public sealed class ResourceCommandTests(WholeNode node)
     }
 
     [Fact]
-    public async Task Pruning_spares_the_unread_records_and_the_state_of_a_stopped_application()
+    public async Task Pruning_warns_of_the_unread_records_and_the_state_of_a_stopped_application()
     {
         var file = node.Write("topics: {night-unread: {}, night-read: {}, night-totals-changelog: {}}");
         AssertSuccess(await node.RunAsync("apply", file));
@@ -479,11 +479,13 @@ public sealed class ResourceCommandTests(WholeNode node)
         var offsets = new Dictionary<TopicPartition, long> { [new("night-unread", 0)] = 0, [new("night-read", 0)] = 1 };
         (await client.Admin.AlterGroupOffsetsAsync("night", offsets)).ThrowIfFailed();
 
-        var refused = await node.RunAsync("plan", node.Write("topics: {}"), "--prune");
+        var plan = await node.RunAsync("plan", node.Write("topics: {}"), "--prune");
         (await client.Admin.DeleteGroupsAsync(["night"])).ThrowIfFailed();
 
-        var spared = Regex.Matches(refused.Errors, "'([^']+)' cannot be pruned while the group 'night'");
-        Assert.Equal(["night-totals-changelog", "night-unread"], spared.Select(match => match.Groups[1].Value));
+        // Groups that other tests have left running may still reject the plan.
+        Assert.DoesNotContain("'night' uses it", plan.Errors, StringComparison.Ordinal);
+        var named = Regex.Matches(plan.Errors, "'night' has unread records or state in the topic '([^']+)'");
+        Assert.Equal(["night-totals-changelog", "night-unread"], named.Select(match => match.Groups[1].Value));
     }
 
     [Fact]
