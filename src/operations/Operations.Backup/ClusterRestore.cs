@@ -54,10 +54,6 @@ public sealed class ClusterRestore(MilenaClient client, IBackupStore store)
         if (DisplacedSinks.Describe(plans) is { } risk)
         {
             notes.Add(risk);
-            if (!options.CheckOnly)
-            {
-                options.ConfirmRisk?.Invoke(risk);
-            }
         }
 
         var groups = new GroupRestore(_admin, notes);

@@ -21,11 +21,6 @@ public sealed record RestoreOptions(
 
     /// <summary>The <see cref="BackupTopic.Generation"/> of the topics; null for the newest of each.</summary>
     public int? Generation { get; init; }
-
-    /// <summary>
-    /// Gets a description of what the restore may damage, before anything is changed. It throws to end the restore.
-    /// </summary>
-    public Action<string>? ConfirmRisk { get; init; }
 }
 
 /// <param name="Notes">Messages about anything that could not be restored exactly.</param>

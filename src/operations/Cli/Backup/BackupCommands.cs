@@ -77,12 +77,10 @@ internal static class BackupCommands
             Description = "of topics that were created again, this one in place of the newest; the first is 1",
         };
         var dryRun = Options.DryRun();
-        var yes = Options.Yes();
         var command = new ClusterCommand(
             "restore", "write a backup into a cluster", session => TranslateErrorsAsync(async () =>
             {
                 using var store = source.Open(session);
-                using var progress = new LateProgress(session, session.Get(dryRun) ? "Checking" : "Restoring");
                 var options = new RestoreOptions(
                     TopicCommands.CreateNameMatcher(session.Get(topics)),
                     Options.ParseAssignments(session.Get(settings)!),
@@ -92,12 +90,8 @@ internal static class BackupCommands
                 {
                     IncludeDeleted = session.Get(includeDeleted),
                     Generation = session.Get(generation),
-                    ConfirmRisk = risk =>
-                    {
-                        progress.Hide();
-                        session.Confirm(yes, risk);
-                    },
                 };
+                using var progress = new LateProgress(session, options.CheckOnly ? "Checking" : "Restoring");
                 var result = await new ClusterRestore(session.Client, store)
                     .RunAsync(options, progress.Report, session.Stopped)
                     .ConfigureAwait(false);
@@ -119,7 +113,7 @@ internal static class BackupCommands
                 + "Records that are older than the retention.ms of their topic are deleted soon after: "
                 + "keep them with --set retention.ms=-1.")
         {
-            topics, settings, append, includeDeleted, generation, dryRun, yes,
+            topics, settings, append, includeDeleted, generation, dryRun,
         };
         source.AddTo(command);
         return command;
@@ -169,13 +163,6 @@ internal static class BackupCommands
             _bar.Report(done);
         }
 
-        /// <summary>Removes the bar until the next report.</summary>
-        public void Hide()
-        {
-            _bar?.Dispose();
-            _bar = null;
-        }
-
-        public void Dispose() => Hide();
+        public void Dispose() => _bar?.Dispose();
     }
 }

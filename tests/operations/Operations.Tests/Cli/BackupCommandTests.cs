@@ -196,7 +196,7 @@ public sealed class BackupCommandTests(BackupCommandTests.Source milena)
     }
 
     [Fact]
-    public async Task Restore_asks_before_it_starts_a_sink_on_records_with_new_offsets()
+    public async Task Restore_names_the_sinks_whose_records_get_new_offsets()
     {
         var topic = NewName("sunk");
         var jobs = $"{topic}-connect-configs";
@@ -212,16 +212,15 @@ public sealed class BackupCommandTests(BackupCommandTests.Source milena)
         Assert.Equal(0, (await RunAsync("backup", _folder, "--topics", $"{topic}*")).ExitCode);
 
         var withoutSink = await RunAsync("restore", _folder, "--append", "--topics", topic, "--dry-run");
-        var refused = await RunAsync("restore", _folder, "--append");
-        var ends = await Client.Admin.ListOffsetsAsync(topic, OffsetSpec.Latest);
-        var confirmed = await RunAsync("restore", _folder, "--append", "--yes");
+        var dryRun = await RunAsync("restore", _folder, "--append", "--dry-run");
+        var restored = await RunAsync("restore", _folder, "--append");
         (await Client.Admin.DeleteGroupsAsync([group])).ThrowIfFailed();
         (await Client.Admin.DeleteTopicsAsync([topic, jobs])).ThrowIfFailed();
 
         Assert.DoesNotContain("These sinks", withoutSink.Errors);
-        Assert.Contains($"their records get new offsets: {topic}.", refused.Errors);
-        Assert.Equal(1, ends[0].Offset);
-        Assert.Equal(0, confirmed.ExitCode);
+        Assert.Contains($"their records get new offsets: {topic}.", dryRun.Errors);
+        Assert.Contains($"their records get new offsets: {topic}.", restored.Errors);
+        Assert.Equal(0, restored.ExitCode);
     }
 
     private async Task<(int ExitCode, string Errors)> TryRestoreAsync()
