@@ -176,6 +176,10 @@ public sealed partial class ReplicaActor
         FetchPosition At, long LeaderLogStartOffset, TaskCompletionSource<FollowResult> Reply)
         : INoSerializationVerificationNeeded;
 
+    /// <summary>Raise <see cref="Log.CopiedCompactionEnd"/>, and then append.</summary>
+    internal sealed record AppendCompacted(AppendFetched Fetched, EpochEnd CompactionEnd)
+        : INoSerializationVerificationNeeded;
+
     /// <summary>
     /// Adopt the leader's <see cref="Log.PurgedOffset"/>, which differs from the one under which this log has copied so
     /// far.

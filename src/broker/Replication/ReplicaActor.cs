@@ -113,6 +113,7 @@ public sealed partial class ReplicaActor : UntypedPersistentActor, IWithTimers
             case Truncate truncate: RunSuspended(_followerAppends.OnTruncateAsync, truncate); return;
             case StartOver startOver: RunSuspended(_followerAppends.OnStartOverAsync, startOver); return;
             case AdoptPurged adopt: RunSuspended(_followerAppends.OnAdoptPurgedAsync, adopt); return;
+            case AppendCompacted compacted: RunSuspended(_followerAppends.OnAppendCompactedAsync, compacted); return;
             case DiskSpaceFreed: _follower.ResumeWithDiskSpace(); break;
 
             case MoveLogStart move: _retention.OnMoveLogStart(move); break;

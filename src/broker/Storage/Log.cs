@@ -659,6 +659,16 @@ public sealed partial class Log : IDisposable
     public bool HasGapBelow(long offset) => _truncator.HasGapBelow(offset);
 
     /// <summary>
+    /// Where the records end for which another replica may have removed earlier ones, before this log copied them. The
+    /// epoch is that of the last such record. <see cref="EpochEnd.Unknown"/> if there are none. Thread-safe.
+    /// </summary>
+    /// <remarks>A log that ends below it lacks keys, unless it is continued with those same records.</remarks>
+    public EpochEnd CopiedCompactionEnd => Compaction.Copied.End;
+
+    /// <summary>Sets <see cref="CopiedCompactionEnd"/> durably. Blocks on the disk.</summary>
+    public void SetCopiedCompactionEnd(EpochEnd end) => _folder.GuardWrite(() => Compaction.Copied.Write(end));
+
+    /// <summary>
     /// Tombstones and transaction markers may be missing below this offset, and only there. Durable and thread-safe.
     /// </summary>
     /// <remarks>

@@ -63,6 +63,11 @@ public sealed class LogCopy(Log source, Log target)
                 $"The log of {source.TopicPartition} holds no whole batch at offset {from}.");
         }
 
+        if (target.CopiedCompactionEnd != source.CopiedCompactionEnd)
+        {
+            target.SetCopiedCompactionEnd(source.CopiedCompactionEnd);
+        }
+
         var purgedOffset = source.PurgedOffset;
         if (target.MustAdoptPurgedOffset(purgedOffset))
         {

@@ -22,6 +22,9 @@ public static class LogFiles
     /// <summary>Holds <see cref="Log.PurgedOffset"/>. Kafka has no such file, and ignores it.</summary>
     public const string PurgedOffset = "purged-offset-checkpoint";
 
+    /// <summary>Holds <see cref="Log.CopiedCompactionEnd"/>. Kafka and earlier versions ignore it.</summary>
+    public const string CopiedCompaction = "copied-compaction-checkpoint";
+
     /// <summary>Holds the <see cref="LogSummary"/>.</summary>
     public const string Summary = "log-summary";
 

@@ -331,6 +331,11 @@ internal readonly struct ReplicaReader(
         data.Records = new Records(slice);
         // Read the purged offset again: the cleaner raises it before it swaps in the segment that was just read.
         AddPurgedOffset(log);
+        if (!IsConsumer && offset < _highWatermark && limits.CarriesSnapshotId)
+        {
+            AddCompactionEnd(log, offset);
+        }
+
         // A slice lies in one segment. Finding that segment's end takes a search, which most fetches do not need.
         var sliceEnd = end;
         if (limits.ReadCommitted || limits.MinBytes > 1)
@@ -435,6 +440,22 @@ internal readonly struct ReplicaReader(
         if (purgedOffset > 0)
         {
             data.SnapshotId = new() { EndOffset = purgedOffset };
+        }
+    }
+
+    /// <summary>
+    /// Sends a follower its <see cref="Log.CopiedCompactionEnd"/> for the records that were just read. It reuses two
+    /// fields that Kafka and earlier versions ignore in such a response.
+    /// </summary>
+    private void AddCompactionEnd(Log log, long offset)
+    {
+        // A cleaner uses only committed records. The other limit moves only with a roll, so followers seldom store it.
+        var cleanableEnd = Math.Max(log.CleanableEndOffset, log.CopiedCompactionEnd.EndOffset);
+        var end = Math.Min(cleanableEnd, replica.HighWatermark);
+        if (offset < end && replica.History.Epochs.EpochOf(end - 1) is { } epoch)
+        {
+            data.DivergingEpoch = new() { Epoch = -1, EndOffset = end };
+            data.SnapshotId = new() { Epoch = epoch, EndOffset = data.SnapshotId.EndOffset };
         }
     }
 

@@ -10,7 +10,18 @@ namespace Milena.Replication;
 /// <param name="LastEpoch">
 /// The epoch of the last batch; -1 in an empty log. The leader uses it to detect that the logs diverge.
 /// </param>
-public sealed record FetchPosition(int LeaderEpoch, long Offset, int LastEpoch);
+public sealed record FetchPosition(int LeaderEpoch, long Offset, int LastEpoch)
+{
+    private const long BeyondAnyLog = long.MaxValue;
+
+    internal bool IsProbe => Offset == BeyondAnyLog;
+
+    /// <summary>
+    /// A position that only asks where an epoch ends. It diverges from every log, so the leader sends no records, and
+    /// does not count it as progress.
+    /// </summary>
+    internal static FetchPosition Probe(int leaderEpoch, int askedEpoch) => new(leaderEpoch, BeyondAnyLog, askedEpoch);
+}
 
 /// <summary>The actor's response to a fetcher's command.</summary>
 /// <param name="Next">The position of the next fetch; null if the replica no longer follows in that epoch.</param>

@@ -3,6 +3,7 @@ using Microsoft.Extensions.Logging;
 using Milena.Model;
 using Milena.Platform;
 using Milena.Protocol;
+using Milena.Storage;
 
 namespace Milena.Replication;
 
@@ -371,8 +372,17 @@ internal sealed class ReplicaFetcher
             return new ReplicaActor.AdoptPurged(position, purgedOffset, data.LogStartOffset, reply);
         }
 
-        return new ReplicaActor.AppendFetched(
+        var append = new ReplicaActor.AppendFetched(
             position, data.Records.Memory, data.HighWatermark, data.LogStartOffset, reply);
+
+        // The leader sends how far it may have compacted in these two fields, which are otherwise -1 here.
+        var compactionEnd = new EpochEnd(data.SnapshotId.Epoch, data.DivergingEpoch.EndOffset);
+        if (compactionEnd.EndOffset > replica.Log.CopiedCompactionEnd.EndOffset)
+        {
+            return new ReplicaActor.AppendCompacted(append, compactionEnd);
+        }
+
+        return append;
     }
 
     /// <summary>

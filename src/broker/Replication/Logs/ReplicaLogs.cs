@@ -171,6 +171,10 @@ public sealed class ReplicaLogs(
     public Task AdoptPurgedOffsetAsync(Log log, long ofLeader) =>
         directories.RunAsync(() => log.AdoptPurgedOffset(ofLeader));
 
+    /// <inheritdoc cref="Log.SetCopiedCompactionEnd"/>
+    public Task SetCopiedCompactionEndAsync(Log log, EpochEnd end) =>
+        directories.RunAsync(() => log.SetCopiedCompactionEnd(end));
+
     /// <summary>
     /// Truncates a log durably, so that a crash cannot bring the records back. Otherwise the leader's next records,
     /// which may reuse the offsets, could be attributed to the leader epochs of the truncated records.

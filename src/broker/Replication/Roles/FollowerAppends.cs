@@ -32,7 +32,7 @@ internal sealed class FollowerAppends(
 
     public void OnAppendFetched(AppendFetched fetched)
     {
-        if (GetResultIfStale(fetched.At) is { } stale)
+        if (GetResultIfStale(fetched.At, replica.Log.LogEndOffset) is { } stale)
         {
             fetched.Reply.SetResult(stale);
             return;
@@ -48,11 +48,31 @@ internal sealed class FollowerAppends(
         }
     }
 
-    public Task OnTruncateAsync(Truncate truncate) => ChangeLogUnlessStaleAsync(truncate.At, truncate.Reply, () =>
+    public async Task OnAppendCompactedAsync(AppendCompacted compacted)
     {
-        var offset = Math.Clamp(FindDivergingOffset(truncate), 0, replica.Log.LogEndOffset);
-        return TruncateToAsync(offset, truncate.At.LeaderEpoch);
-    });
+        var fetched = compacted.Fetched;
+        var isCurrent = GetResultIfStale(fetched.At, replica.Log.LogEndOffset) is null;
+        try
+        {
+            if (isCurrent && !LacksDiskSpace(fetched.Batches.Span))
+            {
+                await host.Logs.SetCopiedCompactionEndAsync(replica.Log, compacted.CompactionEnd);
+                follower.ConfirmCopiedCompaction();
+            }
+        }
+        catch (LogIOException e)
+        {
+            OnWriteFailed(fetched.Reply, e);
+            return;
+        }
+
+        OnAppendFetched(fetched);
+    }
+
+    public Task OnTruncateAsync(Truncate truncate) => ChangeLogUnlessStaleAsync(
+        truncate.At,
+        truncate.Reply,
+        () => truncate.At.IsProbe ? CheckUnfinishedCopyAsync(truncate) : TruncateWhereLogsDivergeAsync(truncate));
 
     public Task OnStartOverAsync(StartOver start) => ChangeLogUnlessStaleAsync(start.At, start.Reply, async () =>
     {
@@ -169,6 +189,39 @@ internal sealed class FollowerAppends(
     {
         replica.AdvanceHighWatermark(Math.Min(fetched.HighWatermark, replica.Log.LogEndOffset));
         retention.FollowLogStart(Math.Min(fetched.LogStartOffset, replica.HighWatermark));
+    }
+
+    /// <param name="probed">The response to the probe of <see cref="FollowerRole.Position"/>.</param>
+    private async Task CheckUnfinishedCopyAsync(Truncate probed)
+    {
+        var compaction = replica.Log.CopiedCompactionEnd;
+        if (probed.Epoch == compaction.Epoch && probed.EndOffset >= compaction.EndOffset)
+        {
+            follower.ConfirmCopiedCompaction();
+            return;
+        }
+
+        // Cut first, which saves and reports the committed records that the leader lacks.
+        await TruncateWhereLogsDivergeAsync(probed);
+        await retention.TruncateAsync(log =>
+        {
+            if (log.HasGapBelow(log.LogEndOffset))
+            {
+                logger.Warning(
+                    "{0}: the leader of epoch {1} lacks records below {2}, which may have replaced records that this compacted log lacks. The partition is copied again",
+                    replica.TopicPartition, probed.At.LeaderEpoch, compaction.EndOffset);
+                log.TruncateFullyAndStartAt(log.LogStartOffset);
+            }
+        });
+
+        // Only now is the truncation durable.
+        await host.Logs.SetCopiedCompactionEndAsync(replica.Log, EpochEnd.Unknown);
+    }
+
+    private Task TruncateWhereLogsDivergeAsync(Truncate truncate)
+    {
+        var offset = Math.Clamp(FindDivergingOffset(truncate), 0, replica.Log.LogEndOffset);
+        return TruncateToAsync(offset, truncate.At.LeaderEpoch);
     }
 
     private long FindDivergingOffset(Truncate truncate)
@@ -288,7 +341,7 @@ internal sealed class FollowerAppends(
     private async Task ChangeLogUnlessStaleAsync(
         FetchPosition position, TaskCompletionSource<FollowResult> reply, Func<Task> change)
     {
-        if (GetResultIfStale(position) is { } stale)
+        if (GetResultIfStale(position, follower.Position.Offset) is { } stale)
         {
             reply.SetResult(stale);
             return;
@@ -305,15 +358,15 @@ internal sealed class FollowerAppends(
         }
     }
 
-    /// <returns>Null if the replica's leader epoch and log end offset still match the fetch position.</returns>
-    private FollowResult? GetResultIfStale(FetchPosition position)
+    /// <returns>Null if the fetch position has the replica's leader epoch, and the expected offset.</returns>
+    private FollowResult? GetResultIfStale(FetchPosition position, long expectedOffset)
     {
         if (!role.CanFollowInEpoch(position.LeaderEpoch))
         {
             return new FollowResult(ErrorCode.None, Next: null);
         }
 
-        if (replica.Log.LogEndOffset != position.Offset)
+        if (position.Offset != expectedOffset)
         {
             return new FollowResult(ErrorCode.None, follower.Position);
         }

@@ -18,7 +18,34 @@ internal sealed class FollowerRole(ReplicaHost host, Replica replica, ReplicaRol
     private bool _isBeingAdded;
     private bool _hasFlushedToJoin;
 
-    public FetchPosition Position => new(role.Epoch, replica.Log.LogEndOffset, replica.History.Epochs.Latest ?? -1);
+    /// <summary>
+    /// The leader epoch whose leader is known to have the records up to <see cref="Storage.Log.CopiedCompactionEnd"/>.
+    /// </summary>
+    private int _compactionConfirmedInEpoch = -1;
+
+    /// <summary>
+    /// The log's end, or a probe if the log is an unfinished copy of a compacted log, and has a new leader. That leader
+    /// may have lost the records that caused the copy's gaps, although both logs agree as far as the copy reaches.
+    /// </summary>
+    public FetchPosition Position
+    {
+        get
+        {
+            var end = replica.Log.LogEndOffset;
+            var lastEpoch = replica.History.Epochs.Latest ?? -1;
+            var compaction = replica.Log.CopiedCompactionEnd;
+            // A log with a later epoch has led since the copy, so its gaps are the partition's.
+            var isUnfinishedCopy = end < compaction.EndOffset && lastEpoch <= compaction.Epoch;
+            if (isUnfinishedCopy && _compactionConfirmedInEpoch != role.Epoch)
+            {
+                return FetchPosition.Probe(role.Epoch, compaction.Epoch);
+            }
+
+            return new FetchPosition(role.Epoch, end, lastEpoch);
+        }
+    }
+
+    public void ConfirmCopiedCompaction() => _compactionConfirmedInEpoch = role.Epoch;
 
     public void Follow(PartitionRegistration registration)
     {

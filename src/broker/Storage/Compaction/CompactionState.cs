@@ -35,6 +35,8 @@ internal sealed class CompactionState(
 
     public PurgedOffsetFile Purged { get; } = new(folder, offsets.End);
 
+    public CopiedCompactionFile Copied { get; } = new(folder);
+
     private bool CanCompact => folder.IsUsable && folder.Settings.CleanupPolicy.HasFlag(CleanupPolicies.Compact);
 
     /// <remarks>

@@ -1,0 +1,133 @@
+using Milena.Model;
+using Milena.Storage;
+using Milena.Support;
+using static Milena.Broker.Tests.Replication.CompactedReplicaTests;
+
+namespace Milena.Broker.Tests.Replication;
+
+/// <summary>
+/// Broker 2 copies a compacted log from broker 1. Its first segment lacks alice's old value, because of a new value
+/// some segments later.
+/// </summary>
+public sealed class UnfinishedCopyTests
+{
+    private const int OtherKeys = 12;
+
+    private static readonly TopicPartition Orders = new(TestCluster.Topic, 0);
+
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public async Task A_copy_starts_again_if_the_next_leader_lacks_the_records_that_caused_its_gaps(bool restarts)
+    {
+        await using var cluster = Start();
+        await CompactWithoutBroker2Async(cluster, isolatesBroker3: true);
+        await CopyFirstSegmentAsync(cluster);
+        if (restarts)
+        {
+            await StopAsync(cluster, 2, losesPower: true);
+            cluster.StartNode(2);
+        }
+
+        await ElectBroker3UncleanlyAsync(cluster);
+
+        Assert.Equal("old", StateOf(cluster.Nodes[2].Find(Orders)!.Log).GetValueOrDefault("alice"));
+    }
+
+    [Fact]
+    public async Task A_copy_starts_again_if_a_crash_has_hidden_that_it_cuts_committed_records()
+    {
+        await using var cluster = Start();
+        await CompactWithoutBroker2Async(cluster, isolatesBroker3: true);
+        var copier = cluster.StartNode(2);
+        var end = cluster.Nodes[1].Find(Orders)!.Log.LogEndOffset;
+        await cluster.WhenAsync("broker 2 has copied the log", () => copier.Find(Orders)?.HighWatermark == end);
+        await StopAsync(cluster, 2, losesPower: false);
+        cluster.DiskOf(2).DeleteFile(Path.Combine(TestNode.PathOf(1), OffsetCheckpoint.HighWatermarks));
+        cluster.Network.Cut(1, 2);
+        cluster.StartNode(2);
+
+        await ElectBroker3UncleanlyAsync(cluster);
+
+        Assert.Equal("old", StateOf(cluster.Nodes[2].Find(Orders)!.Log).GetValueOrDefault("alice"));
+    }
+
+    [Fact]
+    public async Task A_copy_continues_if_the_next_leader_has_all_committed_records()
+    {
+        await using var cluster = Start();
+        await CompactWithoutBroker2Async(cluster, isolatesBroker3: false);
+        var copy = await CopyFirstSegmentAsync(cluster);
+        var firstSegment = copy.Segments.All[0];
+
+        cluster.Controller.Elect(Orders, 3);
+        await HealWhenBroker3LeadsAsync(cluster);
+
+        Assert.Same(firstSegment, copy.Segments.All[0]);
+        Assert.Equal("new", StateOf(copy)["alice"]);
+    }
+
+    private static async Task CompactWithoutBroker2Async(TestCluster cluster, bool isolatesBroker3)
+    {
+        cluster.Controller.Configure(Orders.Topic, "min.insync.replicas", "1");
+        await cluster.WaitUntilInSyncAsync(Orders);
+        await cluster.StopAsync(2);
+        await cluster.AppendAsync(Orders, Batch("alice", "old"));
+        for (var key = 0; key < OtherKeys; key++)
+        {
+            await cluster.AppendAsync(Orders, Batch($"key {key}", "here"));
+        }
+
+        if (isolatesBroker3)
+        {
+            cluster.Network.Isolate(3, [1, 2]);
+            cluster.Controller.Fence(3);
+        }
+
+        var newer = await cluster.AppendAsync(Orders, Batch("alice", "new"));
+        var compacted = cluster.Nodes[1].Find(Orders)!.Log;
+        await Wait.UntilAsync(async () =>
+        {
+            await cluster.AppendAsync(Orders, Batch("filler", "any"));
+            return compacted.CleanedOffset > newer.BaseOffset;
+        });
+
+        // The lag keeps broker 2 from compacting its copy.
+        cluster.Controller.Configure(Orders.Topic, "min.compaction.lag.ms", $"{long.MaxValue / 2}");
+    }
+
+    /// <summary>Starts broker 2, and cuts it off from its leader at its first append.</summary>
+    private static async Task<Log> CopyFirstSegmentAsync(TestCluster cluster)
+    {
+        cluster.DiskOf(2).Fault = (operation, path) =>
+        {
+            if (operation == DiskOperation.Write && path.EndsWith(LogFiles.LogSuffix, StringComparison.Ordinal))
+            {
+                cluster.Network.Cut(1, 2);
+            }
+        };
+        var copier = cluster.StartNode(2);
+        await cluster.WhenAsync("broker 2 has copied records", () => copier.Find(Orders)?.Log.LogEndOffset > 0);
+        cluster.DiskOf(2).Fault = null;
+        var copy = copier.Find(Orders)!.Log;
+        copy.Flush();
+        Assert.InRange(copy.LogEndOffset, 1, OtherKeys);
+        return copy;
+    }
+
+    private static Task ElectBroker3UncleanlyAsync(TestCluster cluster)
+    {
+        cluster.Controller.Unfence(3);
+        cluster.Controller.Elect(Orders, 3, unclean: true);
+        return HealWhenBroker3LeadsAsync(cluster);
+    }
+
+    private static async Task HealWhenBroker3LeadsAsync(TestCluster cluster)
+    {
+        await cluster.WhenAsync(
+            "all brokers know that broker 3 leads",
+            () => cluster.Nodes.Values.All(node => node.Find(Orders)?.Leadership.Leader == 3));
+        cluster.Network.HealAll();
+        await cluster.WaitUntilInSyncAsync(Orders);
+    }
+}
