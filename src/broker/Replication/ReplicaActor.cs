@@ -340,6 +340,7 @@ public sealed partial class ReplicaActor : UntypedPersistentActor, IWithTimers
             return;
         }
 
+        _repairs.ReportVanishedLog(assign.Registration);
         _leader.Lead(assign.Registration, assign.MinInSyncReplicas);
         _mirror.AbortTransactionsIfForced();
         _truncation.AbortReopenedTransactions();

@@ -37,6 +37,9 @@ internal sealed class DirectoryCheckpoints(LogEnvironment environment, string di
         LogStartIsLost = _logStartOffsets.IsMissingOrDamaged && _highWatermarks.HadChecksum,
     };
 
+    /// <summary>Whether neither file of <see cref="KnownEndOffsets"/> could be read, or is written since.</summary>
+    public bool AreEndOffsetsLost => _recoveryPoints.IsMissingOrDamaged && _highWatermarks.IsMissingOrDamaged;
+
     /// <summary>The offset up to which each partition had durable or committed records, as last written.</summary>
     public IEnumerable<KeyValuePair<TopicPartition, long>> KnownEndOffsets =>
         _recoveryPoints.Offsets.Concat(_highWatermarks.Offsets)

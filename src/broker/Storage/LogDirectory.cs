@@ -99,6 +99,12 @@ public sealed partial class LogDirectory : IDisposable
     public IReadOnlyDictionary<TopicPartition, long> MissingLogs { get; private set; } =
         ImmutableDictionary<TopicPartition, long>.Empty;
 
+    /// <summary>Whether <see cref="MissingLogs"/> tells nothing, because the checkpoints were lost.</summary>
+    public bool HadLostCheckpoints { get; private set; }
+
+    /// <summary>The id with which a log of this topic name was last created here; null if it is unknown.</summary>
+    public Guid? FindLastTopicId(string topic) => _topicIds.Find(topic);
+
     /// <summary>
     /// Creates the directory if it is missing, locks it, and checks or writes its cluster id and node id.
     /// </summary>
@@ -213,6 +219,7 @@ public sealed partial class LogDirectory : IDisposable
         }
 
         MissingLogs = _checkpoints.KnownEndOffsets.ExceptBy(scan.Partitions.Keys, entry => entry.Key).ToDictionary();
+        HadLostCheckpoints = !IsNew && _checkpoints.AreEndOffsetsLost;
         RecoverLogs(scan.Partitions, settings, threads);
         // Lower the checkpoints of logs that lost records to damage or a crash. Otherwise the next start would treat
         // new records at those offsets as durable, committed or compacted.

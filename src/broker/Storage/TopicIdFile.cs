@@ -101,6 +101,15 @@ internal sealed class TopicIdFile(IDisk disk, string directory, IReadOnlyDiction
         }
     }
 
+    /// <returns>Null if the file has no line for the name.</returns>
+    public Guid? Find(string topic)
+    {
+        lock (_writeLock)
+        {
+            return _ids.TryGetValue(topic, out var id) ? id : null;
+        }
+    }
+
     /// <summary>
     /// Makes the id durable. Call it after the log's own file is written, and before the log is used.
     /// </summary>

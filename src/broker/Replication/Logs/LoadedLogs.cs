@@ -26,6 +26,14 @@ internal sealed class LoadedLogs(ReplicaMetadata metadata, LogDirectories direct
         return FindMissingLogs();
     }
 
+    /// <summary>Whether a replica without a log belongs in a directory that cannot tell where that log ended.</summary>
+    public bool IsEndUnknown(ReplicaId id)
+    {
+        var assigned = metadata.RegistrationOf(id)?.DirectoryOf(metadata.BrokerId);
+        return directories.All.Any(
+            directory => directory.HadLostCheckpoints && directory.Identity.DirectoryId == assigned);
+    }
+
     private void LoadDirectory(LogDirectory directory, int threads)
     {
         try
@@ -72,20 +80,28 @@ internal sealed class LoadedLogs(ReplicaMetadata metadata, LogDirectories direct
                 }
 
                 var formerDirectory = directories.All.FirstOrDefault(
-                    directory => directory.MissingLogs.GetValueOrDefault(partition) > 0);
+                    directory => HasLostRecords(directory, partition, topic.Id));
                 if (formerDirectory is not null)
                 {
                     ReplicationEvents.FolderMissing(logger, partition, formerDirectory.MissingLogs[partition]);
                 }
 
-                // After a crash, the checkpoint may belong to a just-deleted topic with the same name. Report the
-                // log as missing anyway: a false alarm does less harm than an empty log that becomes leader.
                 missing.Add(
                     new ReplicaId(topic.Id, index, metadata.BrokerId), formerDirectory?.MissingLogs[partition] ?? 0);
             }
         }
 
         return missing;
+    }
+
+    /// <summary>
+    /// After a crash, a checkpoint may belong to a just-deleted topic with the same name. Without an id that proves it,
+    /// the records count as lost: a false alarm does less harm than an empty log that becomes leader.
+    /// </summary>
+    private static bool HasLostRecords(LogDirectory directory, TopicPartition partition, Guid topicId)
+    {
+        var isOfDeletedTopic = directory.FindLastTopicId(partition.Topic) is { } lastId && lastId != topicId;
+        return directory.MissingLogs.GetValueOrDefault(partition) > 0 && !isOfDeletedTopic;
     }
 
     /// <summary>

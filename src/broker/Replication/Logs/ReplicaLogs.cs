@@ -38,6 +38,9 @@ public sealed class ReplicaLogs(
     /// </summary>
     private ConcurrentDictionary<ReplicaId, long> _missingLogEndOffsets = new();
 
+    /// <summary>The logs that were missing at the start together with their checkpoints, until they lead.</summary>
+    private readonly ConcurrentDictionary<ReplicaId, bool> _vanishedLogs = new();
+
     /// <summary>
     /// Every open log of this broker, including those of replicas that are not running. Any log may be closed at any
     /// moment, because its replica is deleted or has moved.
@@ -50,9 +53,17 @@ public sealed class ReplicaLogs(
     /// <inheritdoc cref="LoadedLogs.Load" path="/summary"/>
     internal void Load(int threads)
     {
-        var missingLogs = new LoadedLogs(metadata, directories, logger).Load(threads);
+        var loadedLogs = new LoadedLogs(metadata, directories, logger);
+        var missingLogs = loadedLogs.Load(threads);
         _missingLogEndOffsets = new(missingLogs);
+        foreach (var id in missingLogs.Keys.Where(loadedLogs.IsEndUnknown))
+        {
+            _vanishedLogs[id] = true;
+        }
     }
+
+    /// <returns>True, once, if the replica's log was missing at the start together with its checkpoints.</returns>
+    internal bool TakeVanished(ReplicaId id) => _vanishedLogs.TryRemove(id, out _);
 
     /// <summary>Null where the replica has no log, or the metadata does not know its topic.</summary>
     public Log? Find(ReplicaId id)

@@ -89,6 +89,18 @@ internal sealed class RepairScheduler(
         }
     }
 
+    /// <summary>Reports a new leader whose log has vanished, if no replica and no tiered storage had records.</summary>
+    public void ReportVanishedLog(PartitionRegistration registration)
+    {
+        var hasVanished = host.Logs.TakeVanished(replica.Id);
+        var isEmptyAndAlone = replica.Log.LogEndOffset == 0 && registration.Isr.Length == 1;
+        // A mirror fetches lost records again.
+        if (hasVanished && isEmptyAndAlone && role.Mirror is null)
+        {
+            host.Repairs.OnTailLost(replica, 0, $"{replica.Log.Folder} and its directory's checkpoints were gone");
+        }
+    }
+
     public bool IsInIsrButMayBeIncomplete(PartitionRegistration registration) =>
         replica.Log.MayBeIncomplete && registration.Isr.Contains(replica.Id.BrokerId);
 
