@@ -33,6 +33,7 @@ internal sealed class DirectoryCheckpoints(LogEnvironment environment, string di
         _recoveryPoints.IsMissingOrDamaged)
     {
         IsReplica = true,
+        ExpectsSummary = true,
         IsForeign = !_recoveryPoints.HadChecksum && !_highWatermarks.HadChecksum,
         LogStartIsLost = _logStartOffsets.IsMissingOrDamaged && _highWatermarks.HadChecksum,
     };

@@ -16,6 +16,11 @@ internal sealed partial class LogLoader
             return !DiffersFromRecoveryPoint(endOffset);
         }
 
+        if (IsRestoredWithPadding(segment))
+        {
+            return false;
+        }
+
         if (isLastTrusted)
         {
             CompleteTimeIndex(segment);

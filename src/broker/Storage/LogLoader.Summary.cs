@@ -67,6 +67,22 @@ internal sealed partial class LogLoader
         return restored.Count > 0;
     }
 
+    /// <summary>
+    /// Whether the summary is lost. Nothing else shows that a transaction index is missing, or a time index too short.
+    /// </summary>
+    private bool HasUnconfirmedIndexes() =>
+        IsOwnReplica && recovery.ExpectsSummary && _summary is null && _segments.Exists(segment => segment.Size > 0);
+
+    /// <summary>
+    /// Whether an operator has put back a copy that was taken while the segment was active. Only a rebuild removes its
+    /// padding.
+    /// </summary>
+    private bool IsRestoredWithPadding(Segment segment)
+    {
+        var summarizedSize = _segmentSummaries.GetValueOrDefault(segment.BaseOffset).Size;
+        return _summary is not null && segment.Size > summarizedSize && PaddingSearch.FindStart(segment) < segment.Size;
+    }
+
     private static void MarkTransactionIndexDamaged(Segment segment)
     {
         segment.Transactions.MarkDamaged();

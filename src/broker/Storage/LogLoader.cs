@@ -86,6 +86,7 @@ internal sealed partial class LogLoader(
             segment.File.TryClose();
         }
 
+        var lacksSummary = _summary is null && _segments.Count > 1;
         var isEndUnconfirmed = !recovery.CleanShutdown || recovery.CheckpointIsLost || hasRebuiltEpochs;
         var mayHaveLostRecords = isEndUnconfirmed || hasLostEnd || _summary is { MayBeIncomplete: true };
         return new LoadedLog(
@@ -93,7 +94,7 @@ internal sealed partial class LogLoader(
         {
             GapsBelow = gapsBelow,
             HasRebuiltEpochs = hasRebuiltEpochs,
-            HasStaleSummary = _segments.Exists(HasChangedTransactionIndex),
+            HasStaleSummary = lacksSummary || _segments.Exists(HasChangedTransactionIndex),
             MayBeIncomplete = recovery.IsReplica && mayHaveLostRecords,
             ExpectedEndOffset = hasLostEnd ? _expectedEndOffset : 0,
         };
@@ -217,6 +218,11 @@ internal sealed partial class LogLoader(
     {
         // Segments before this index are opened by their indexes. From it on, every batch is checked and replayed.
         var firstToReplay = recovery.CleanShutdown ? _segments.Count : FindFirstSegmentToReplay();
+        if (HasUnconfirmedIndexes())
+        {
+            firstToReplay = 0;
+        }
+
         if (firstToReplay == _segments.Count - 1 && IsUnchangedSinceClose(_segments[^1]))
         {
             firstToReplay++;

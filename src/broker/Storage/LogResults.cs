@@ -71,6 +71,9 @@ public readonly record struct LogRecovery(
     /// </summary>
     public bool CallerSyncs { get; init; }
 
+    /// <summary>The folder was last written as a replica, so a missing <see cref="LogSummary"/> may be lost.</summary>
+    internal bool ExpectsSummary { get; init; }
+
     /// <summary>Where the log ended when this same process closed it; null after a restart.</summary>
     internal long? KnownEndOffset { get; init; }
 }

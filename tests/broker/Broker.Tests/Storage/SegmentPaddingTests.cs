@@ -113,6 +113,32 @@ public sealed class SegmentPaddingTests
         Assert.Equal(records.Length, Log.SizeInBytes);
     }
 
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public void An_old_segment_that_is_restored_from_a_copy_of_a_running_node_loses_its_padding(bool cleanShutdown)
+    {
+        Recover(content: []);
+        PadLog();
+        var copy = _fixture.Disk.Content(FirstSegment);
+        var size = Log.SizeInBytes;
+        for (var segment = 0; segment < 3; segment++)
+        {
+            Log.Roll();
+            AppendAndSync(times: 1);
+        }
+
+        var recovery = new LogRecovery(cleanShutdown, RecoveryPoint: Log.LogEndOffset) { IsReplica = true };
+        var records = LogFixture.ReadAll(Log);
+        Log.Close();
+        _fixture.Disk.SetContent(FirstSegment, copy);
+
+        _fixture.Replace(Log.Open(LogFixture.Folder, _fixture.Settings, _fixture.Environment, recovery));
+
+        Assert.Equal(size, FileLength);
+        Assert.Equal(records, LogFixture.ReadAll(Log));
+    }
+
     [Fact]
     public void A_last_batch_that_ends_like_padding_is_kept_whole()
     {
