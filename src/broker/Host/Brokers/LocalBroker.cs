@@ -235,6 +235,7 @@ public sealed class LocalBroker : IClusterAccess, IOwnBroker
             new ReplicationService(System, Replicas),
             new RegistrationService(_bootstrap, ports, Metadata, _lifecycle, _terminator),
             new PartitionLogsService(_bootstrap, logDirectories, broker, node.Log),
+            CreateTierDeletionsService(node),
             new GroupCoordinatorsService(System, kafka, Replicas, Metadata, coordinators, shares),
             new TransactionCoordinatorsService(
                 System, kafka, Replicas, Metadata, coordinators, _leaderConnector,
@@ -320,6 +321,18 @@ public sealed class LocalBroker : IClusterAccess, IOwnBroker
         var directories = _bootstrap.Directories;
         return new TierStoreService(
             directories.Environment.Disk, directories.Metadata.FullPath, tier.Place, Metadata, node.Log);
+    }
+
+    private TierDeletionsService? CreateTierDeletionsService(NodeContext node)
+    {
+        if (Replicas.Tiers is not { } tiers)
+        {
+            return null;
+        }
+
+        var directories = _bootstrap.Directories;
+        return new TierDeletionsService(
+            directories.Environment.Disk, directories.Metadata.FullPath, tiers, Metadata, node.Log);
     }
 
     private BrokerContext CreateBrokerContext(NodeContext node, TierStoreService? tierStore, MirrorFollowers mirroring)

@@ -1,6 +1,7 @@
 using System.Collections.Concurrent;
 using Akka.Actor;
 using Microsoft.Extensions.Logging;
+using Milena.Platform;
 using Milena.Tier;
 
 namespace Milena.Replication;
@@ -37,6 +38,7 @@ public sealed class TierMaintenance : IDisposable
     private readonly WatchedTierStore _store;
     private readonly TierContext _context;
     private readonly ConcurrentDictionary<Guid, bool> _deletedTopics = new();
+    private readonly ChangeSignal _deletedTopicsChanged = new();
     private readonly ConcurrentDictionary<string, TierTraffic> _traffic = new(StringComparer.Ordinal);
     private readonly ConcurrentDictionary<Replica, bool> _copiesInFlight = new();
 
@@ -89,7 +91,13 @@ public sealed class TierMaintenance : IDisposable
     /// <summary>The total of all topics. Deleting a topic does not reduce it.</summary>
     public TierTraffic Traffic { get; } = new();
 
+    /// <summary>The ids of the deleted topics that may still have objects in the store.</summary>
+    public IReadOnlySet<Guid> PendingDeletions => _deletedTopics.Keys.ToHashSet();
+
     internal TierQuotas Quotas { get; }
+
+    /// <summary>Completes when <see cref="PendingDeletions"/> may have changed.</summary>
+    public Task NextDeletionChange() => _deletedTopicsChanged.Next();
 
     /// <summary>The traffic per topic. Deleted topics are dropped.</summary>
     public IReadOnlyList<KeyValuePair<string, TierTraffic>> TrafficOf(Func<string, bool> exists)
@@ -108,6 +116,7 @@ public sealed class TierMaintenance : IDisposable
     public void Delete(Guid topicId)
     {
         _deletedTopics[topicId] = true;
+        _deletedTopicsChanged.Notify();
         _deletionLoop.WakeUp();
     }
 
@@ -336,6 +345,7 @@ public sealed class TierMaintenance : IDisposable
             async (storedObject, token) =>
                 await _context.Store.DeleteAsync(storedObject.Name, token).ConfigureAwait(false)).ConfigureAwait(false);
         _deletedTopics.TryRemove(topicId, out _);
+        _deletedTopicsChanged.Notify();
         return false;
     }
 }

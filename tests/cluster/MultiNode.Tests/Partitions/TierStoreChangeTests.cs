@@ -123,6 +123,35 @@ public sealed class TierStoreChangeTests : IDisposable
                 && line.Contains("does not warn", StringComparison.Ordinal));
     }
 
+    [Fact]
+    public async Task A_topic_that_is_deleted_while_the_store_fails_loses_its_objects_after_a_restart()
+    {
+        await using var cluster = new InProcessCluster(1);
+        var node = await StartAsync(cluster, _oldStore);
+        var storePath = _oldStore.FullName;
+        var unmountedPath = Path.Combine(_newStore.FullName, "unmounted");
+        await using (var client = node.CreateClient())
+        {
+            var configs = new Dictionary<string, string>
+            {
+                ["remote.storage.enable"] = "true",
+                ["local.retention.ms"] = "1",
+            };
+            await client.Admin.CreateTopicAsync(Topic, configs: configs);
+            await SendAsync(cluster, client, 0);
+            Directory.Move(storePath, unmountedPath);
+            await client.Admin.DeleteTopicAsync(Topic);
+        }
+
+        await cluster.StopAsync(1);
+        Directory.Move(unmountedPath, storePath);
+        Assert.NotEmpty(Directory.GetDirectories(storePath));
+
+        await StartAsync(cluster, _oldStore);
+
+        await Wait.UntilAsync(() => Directory.GetDirectories(storePath).Length == 0, () => "the store has objects");
+    }
+
     private static Task<MilenaNode> StartAsync(InProcessCluster cluster, DirectoryInfo store, CapturedLogs? logs = null)
     {
         string[] settings =
