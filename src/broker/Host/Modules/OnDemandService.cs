@@ -150,6 +150,8 @@ public abstract partial class OnDemandService(NodeContext node, ServicePort port
 
     public Task KillAsync() => ShutDownAsync(KillServerAsync);
 
+    public virtual Task AbortAsync() => Task.CompletedTask;
+
     /// <summary>
     /// Starts the server. After a failure for lack of resources, <see cref="StopServerAsync"/> is called, and then this
     /// method again. It is never repeated otherwise.

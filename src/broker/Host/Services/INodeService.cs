@@ -35,6 +35,12 @@ public interface INodeService
     Task StopAsync() => Task.CompletedTask;
 
     /// <summary>
+    /// Cuts the service off from the cluster while <see cref="StopAsync"/> still runs after its timeout. Otherwise it
+    /// could go on working beside its successor, when the node starts again within its process.
+    /// </summary>
+    Task AbortAsync() => Task.CompletedTask;
+
+    /// <summary>
     /// Ends what <see cref="StartAsync"/> has started as a kill of the process would: nothing is written any more, and
     /// nothing is sent to other nodes.
     /// </summary>

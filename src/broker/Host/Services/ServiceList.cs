@@ -13,6 +13,7 @@ namespace Milena.Host.Services;
 public sealed partial class ServiceList
 {
     private static readonly TimeSpan SlowStartInterval = TimeSpan.FromSeconds(10);
+    private static readonly TimeSpan AbortTimeout = TimeSpan.FromSeconds(2);
 
     private readonly TimeProvider _time;
     private readonly ILogger _logger;
@@ -128,13 +129,18 @@ public sealed partial class ServiceList
 
         while (_started.TryPop(out var service))
         {
-            await RunPhaseAsync(service, "stop", service.StopAsync, service.StopTimeout, failures);
+            var hasEnded = await RunPhaseAsync(service, "stop", service.StopAsync, service.StopTimeout, failures);
+            if (!hasEnded)
+            {
+                await RunPhaseAsync(service, "abort", service.AbortAsync, AbortTimeout, failures);
+            }
         }
 
         return failures;
     }
 
-    private async Task RunPhaseAsync(
+    /// <returns>False if the phase still runs after its timeout.</returns>
+    private async Task<bool> RunPhaseAsync(
         INodeService service, string phase, Func<Task> run, TimeSpan timeout, List<ServiceFailedException> failures)
     {
         var running = InvokePhaseAsync();
@@ -151,11 +157,14 @@ public sealed partial class ServiceList
                 faulted => StopFailed(
                     _logger, new ServiceFailedException(service.Name, phase, faulted.Exception!.InnerException!)),
                 CancellationToken.None, TaskContinuationOptions.OnlyOnFaulted, TaskScheduler.Default);
+            return false;
         }
         catch (Exception e)
         {
             failures.Add(new ServiceFailedException(service.Name, phase, e));
         }
+
+        return true;
 
         // Async, so that a synchronous exception becomes a faulted task.
         async Task InvokePhaseAsync() => await run();

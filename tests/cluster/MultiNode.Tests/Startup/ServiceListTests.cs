@@ -110,7 +110,7 @@ public sealed class ServiceListTests
     }
 
     [Fact]
-    public async Task A_service_that_exceeds_its_stop_timeout_is_logged_and_skipped()
+    public async Task A_service_that_exceeds_its_stop_timeout_is_logged_and_aborted()
     {
         using var logs = new CapturedLogs();
         var services = new ServiceList(
@@ -125,7 +125,7 @@ public sealed class ServiceListTests
         Assert.Equal("stop replicas", _calls[^1]);
         _time.Advance(Service.StopLimit);
         await stopping.InTime();
-        Assert.Equal("stop disks", _calls[^1]);
+        Assert.Equal(["stop replicas", "abort replicas", "stop disks"], _calls[^3..]);
         Assert.StartsWith("The service replicas did not stop within", Assert.Single(logs.Messages));
     }
 
@@ -180,6 +180,8 @@ public sealed class ServiceListTests
         public Task DrainAsync() => RecordCall("drain");
 
         public Task StopAsync() => RecordCall("stop");
+
+        public Task AbortAsync() => RecordCall("abort");
 
         private Task RecordCall(string phase)
         {
