@@ -101,13 +101,11 @@ internal sealed class ConnectService(
         }
     }
 
+    public override Task AbortAsync() => Server?.AbortAsync() ?? Task.CompletedTask;
+
     protected override async Task KillServerAsync()
     {
-        if (Server is not null)
-        {
-            await Server.AbortAsync();
-        }
-
+        await AbortAsync();
         await StopServerAsync();
     }
 

@@ -19,6 +19,7 @@ internal sealed class SqlService(
 {
     private MilenaClient? _client;
     private Task? _shutdown;
+    private volatile SqlServer? _stoppingServer;
     private Func<long>? _countLostLogEntries;
     private Func<string?>? _findHeldStatement;
     private Func<IEnumerable<string>>? _listUnownedQueries;
@@ -109,13 +110,11 @@ internal sealed class SqlService(
         }
     }
 
+    public override Task AbortAsync() => (Server ?? _stoppingServer)?.AbortAsync() ?? Task.CompletedTask;
+
     protected override async Task KillServerAsync()
     {
-        if (Server is { } server)
-        {
-            await server.AbortAsync();
-        }
-
+        await AbortAsync();
         await StopServerAsync();
     }
 
@@ -191,11 +190,13 @@ internal sealed class SqlService(
     {
         // Clear the properties first: other services keep running for a while, and ask for the server's address.
         var server = Server;
+        _stoppingServer = server;
         Server = null;
         Address = null;
         if (server is not null)
         {
             await server.DisposeAsync();
+            _stoppingServer = null;
         }
     }
 }
