@@ -29,6 +29,7 @@ public sealed class FailureTimeouts
 
     private readonly StaticSettings _settings;
     private readonly List<string> _corrections = [];
+    private readonly Dictionary<string, string> _effectiveValues = [];
 
     public FailureTimeouts(StaticSettings settings)
     {
@@ -86,6 +87,9 @@ public sealed class FailureTimeouts
     /// <summary>A warning for each setting whose configured value was clamped.</summary>
     public IReadOnlyList<string> Corrections => _corrections;
 
+    /// <summary>The milliseconds that are in force for a setting; null if it is none of these timeouts.</summary>
+    public string? FindEffectiveValue(string name) => _effectiveValues.GetValueOrDefault(name);
+
     /// <summary>
     /// Extends an inactivity timeout by the amount that <see cref="Session"/> exceeds its built-in value, so that the
     /// timeouts keep their relative order.
@@ -113,6 +117,7 @@ public sealed class FailureTimeouts
                 $"{name} is {effective} instead of {configured}: that is the {bound} value that fits the other failure detectors");
         }
 
+        _effectiveValues[name] = effective.ToString(CultureInfo.InvariantCulture);
         return effective;
     }
 }

@@ -46,8 +46,10 @@ public sealed class ConfigResolver(StaticSettings settings, int brokerId)
         .SelectMany(definition => definition.BrokerSynonyms, (definition, name) => (name, definition.BrokerSynonyms))
         .ToFrozenDictionary(entry => entry.name, entry => entry.BrokerSynonyms);
 
+    private readonly FailureTimeouts _timeouts = new(settings);
+
     /// <summary>The settings that the node was started with.</summary>
-    public StaticSettings Static => settings;
+    public StaticSettings Static { get; } = settings;
 
     /// <summary>The effective value of a topic's setting.</summary>
     public ResolvedConfig Topic(MetadataImage image, string topic, SettingDefinition definition) =>
@@ -106,7 +108,8 @@ public sealed class ConfigResolver(StaticSettings settings, int brokerId)
     {
         var winner = ListBrokerLayers(image, definition.Name)
             .Append(new ConfigSynonym(definition.Name, definition.Default, ConfigSource.Default)).First();
-        return new ResolvedConfig(definition, winner.Value, winner.Source, ListBrokerSynonyms(image, definition.Name));
+        var value = _timeouts.FindEffectiveValue(definition.Name) ?? winner.Value;
+        return new ResolvedConfig(definition, value, winner.Source, ListBrokerSynonyms(image, definition.Name));
     }
 
     /// <summary>The value of this broker's setting in force now, null where it has none.</summary>
@@ -147,7 +150,7 @@ public sealed class ConfigResolver(StaticSettings settings, int brokerId)
             yield return new ConfigSynonym(name, dynamicDefault, ConfigSource.DynamicDefaultBroker);
         }
 
-        if (settings.FindSet(name) is { } configured)
+        if (Static.FindSet(name) is { } configured)
         {
             yield return new ConfigSynonym(name, configured, ConfigSource.StaticBroker);
         }

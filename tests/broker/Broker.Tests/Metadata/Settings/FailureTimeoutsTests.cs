@@ -1,3 +1,5 @@
+using Milena.Metadata.Configs;
+using Milena.Metadata.Image;
 using Milena.Metadata.Quorum;
 using Milena.Settings;
 
@@ -53,6 +55,18 @@ public sealed class FailureTimeoutsTests
             new StaticSettings(new Dictionary<string, string> { [Fetch] = "20000", [Session] = "9000" }));
         Assert.StartsWith(
             $"{Session} is 32000 instead of 9000", Assert.Single(timeouts.Corrections), StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public void A_broker_describes_the_timeouts_that_are_in_force()
+    {
+        var given = new Dictionary<string, string> { [Fetch] = "20000", [Session] = "9000" };
+        var configs = new ConfigResolver(new StaticSettings(given), brokerId: 1);
+
+        var session = configs.Broker(MetadataImage.Empty, SettingTable.Broker.Find(Session)!);
+
+        Assert.Equal(("32000", "9000"), (session.Value, session.Synonyms[0].Value));
+        Assert.Equal("500", configs.BrokerValue(MetadataImage.Empty, Election));
     }
 
     [Fact]
