@@ -123,6 +123,7 @@ internal sealed class NodeReporter(
             ServiceWarnings = work.ListWarnings(),
             ChildProcess = Child?.SummarizeFailures() is { } failures ? ToChildProcessFacts(failures) : null,
             LacksChildProcess = LacksChildProcess,
+            Clock = replicas.Time.GetUtcNow(),
         };
     }
 

@@ -121,6 +121,7 @@ internal sealed class BrokerReader(AdminClient admin)
     private async Task<BrokerFacts?> ReadOnceAsync(
         int id, IReadOnlyCollection<TopicPartition>? partitions, CancellationToken cancellation)
     {
+        var sentAt = ClockRange.Elapsed;
         var settings = ReadsSettings
             ? await ReadSettingsAsync(id, MilenaSpecificSettings, cancellation).ConfigureAwait(false)
             : RefusedSettings;
@@ -129,6 +130,7 @@ internal sealed class BrokerReader(AdminClient admin)
             return null;
         }
 
+        var receivedAt = ClockRange.Elapsed;
         var directories = await admin.DescribeLogDirectoriesAsync([id], partitions, cancellation).ConfigureAwait(false);
         var error = directories.Errors.GetValueOrDefault(id);
         var reserve = settings.GetValueOrDefault(DiskReserve.Setting)?.Value;
@@ -137,9 +139,11 @@ internal sealed class BrokerReader(AdminClient admin)
             return null;
         }
 
+        var report = NodeReport.Read<NodeReport>(settings, NodeReports.Node);
         return new BrokerFacts(id)
         {
-            Report = NodeReport.Read<NodeReport>(settings, NodeReports.Node),
+            Report = report,
+            Clock = report?.Clock is { } clock ? ClockRange.Of(clock, sentAt, receivedAt) : null,
             LeftTierStore = settings.GetValueOrDefault(LeftTierStore.Setting)?.Value,
             Directories =
             [

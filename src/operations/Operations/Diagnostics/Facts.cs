@@ -243,6 +243,9 @@ public sealed record BrokerFacts(int Id, bool IsFenced = false, string? Versions
 
     /// <inheritdoc cref="Model.LeftTierStore"/>
     public string? LeftTierStore { get; init; }
+
+    /// <summary>Null without <see cref="NodeReport.Clock"/>.</summary>
+    internal ClockRange? Clock { get; init; }
 }
 
 /// <param name="HasFailed">Whether the broker can no longer use the directory.</param>

@@ -142,6 +142,7 @@ public static class Checks
         new UnlimitedLossAcceptance(),
         new ExpiringKeyHistories(),
         new MixedVersions(),
+        new DriftingClocks(),
         new FreeMemory(),
         new SharedProcesses(),
         new ServiceNotices(),

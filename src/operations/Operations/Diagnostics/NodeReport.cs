@@ -127,6 +127,9 @@ public sealed record NodeReport
     /// <summary>The running queries without an owner; empty without the strict rules.</summary>
     public IReadOnlyList<string> UnownedQueries { get; init; } = [];
 
+    /// <summary>The node's wall clock when it wrote the report; null if the node is too old to report it.</summary>
+    public DateTimeOffset? Clock { get; init; }
+
     /// <summary>Serializes a report of any kind to JSON.</summary>
     public static string Write<T>(T report) => JsonSerializer.Serialize(report, Json);
 
