@@ -39,7 +39,7 @@ internal static partial class SettingPages
             .Text("""
                 Each of these has an effect. `milena config set` changes a dynamic one without a restart. `ssl.*`, `sasl.*` and
                 `connections.max.reauth.ms` apply to one listener with the prefix `listener.name.NAME.`, with the name in lower case.
-                A default in parentheses is Kafka's: it is reported to clients, but the value before it applies.
+                A default in parentheses is Kafka's. Clients see it, except for timeouts, but the value before it applies.
                 """)
             .Table(columns, byHasEffect[true].Select(CreateBrokerRow))
             .Heading("Dynamic-only broker settings")
