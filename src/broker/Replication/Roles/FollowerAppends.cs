@@ -77,9 +77,7 @@ internal sealed class FollowerAppends(
     public Task OnStartOverAsync(StartOver start) => ChangeLogUnlessStaleAsync(start.At, start.Reply, async () =>
     {
         var leaderStart = start.LeaderLogStartOffset;
-        var isOutOfSync = host.Metadata.RegistrationOf(replica.Id) is { } registration
-            && !registration.Isr.Contains(replica.Id.BrokerId);
-        var missesEarlierRecords = isOutOfSync && StartsAboveLeader(replica, leaderStart);
+        var missesEarlierRecords = IsOutOfSync() && StartsAboveLeader(replica, leaderStart);
         if (leaderStart > replica.Log.LogEndOffset || missesEarlierRecords)
         {
             logger.Warning(
@@ -104,6 +102,9 @@ internal sealed class FollowerAppends(
         // session send them again.
         host.Fetchers.ReportLogStart(replica);
     });
+
+    private bool IsOutOfSync() =>
+        host.Metadata.RegistrationOf(replica.Id) is { } registration && !registration.Isr.Contains(replica.Id.BrokerId);
 
     private FollowResult AppendFetchedBatches(AppendFetched fetched)
     {
@@ -205,7 +206,9 @@ internal sealed class FollowerAppends(
         await TruncateWhereLogsDivergeAsync(probed);
         await retention.TruncateAsync(log =>
         {
-            if (log.HasGapBelow(log.LogEndOffset))
+            // An in-sync replica may be elected at any moment, so it must not be emptied. It ends this early if it has
+            // led since the copy, or after a failback.
+            if (log.HasGapBelow(log.LogEndOffset) && IsOutOfSync())
             {
                 logger.Warning(
                     "{0}: the leader of epoch {1} lacks records below {2}, which may have replaced records that this compacted log lacks. The partition is copied again",

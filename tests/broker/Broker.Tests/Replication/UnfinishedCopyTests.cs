@@ -61,10 +61,28 @@ public sealed class UnfinishedCopyTests
         var firstSegment = copy.Segments.All[0];
 
         cluster.Controller.Elect(Orders, 3);
-        await HealWhenBroker3LeadsAsync(cluster);
+        await HealWhenLeaderIsKnownAsync(cluster, leader: 3);
 
         Assert.Same(firstSegment, copy.Segments.All[0]);
         Assert.Equal("new", StateOf(copy)["alice"]);
+    }
+
+    [Fact]
+    public async Task An_in_sync_copy_that_has_led_without_writing_keeps_its_records()
+    {
+        await using var cluster = Start();
+        await CompactWithoutBroker2Async(cluster, isolatesBroker3: false);
+        var copy = await CopyFirstSegmentAsync(cluster);
+        var firstSegment = copy.Segments.All[0];
+        cluster.Controller.Elect(Orders, 2, unclean: true);
+        await HealWhenLeaderIsKnownAsync(cluster, leader: 2);
+
+        cluster.Controller.Elect(Orders, 3);
+        await HealWhenLeaderIsKnownAsync(cluster, leader: 3);
+        var appended = await cluster.AppendAsync(Orders, Batch("bob", "here"));
+
+        await cluster.WhenAsync("broker 2 has the new record", () => copy.LogEndOffset > appended.BaseOffset);
+        Assert.Same(firstSegment, copy.Segments.All[0]);
     }
 
     private static async Task CompactWithoutBroker2Async(TestCluster cluster, bool isolatesBroker3)
@@ -119,14 +137,14 @@ public sealed class UnfinishedCopyTests
     {
         cluster.Controller.Unfence(3);
         cluster.Controller.Elect(Orders, 3, unclean: true);
-        return HealWhenBroker3LeadsAsync(cluster);
+        return HealWhenLeaderIsKnownAsync(cluster, leader: 3);
     }
 
-    private static async Task HealWhenBroker3LeadsAsync(TestCluster cluster)
+    private static async Task HealWhenLeaderIsKnownAsync(TestCluster cluster, int leader)
     {
         await cluster.WhenAsync(
-            "all brokers know that broker 3 leads",
-            () => cluster.Nodes.Values.All(node => node.Find(Orders)?.Leadership.Leader == 3));
+            $"all brokers know that broker {leader} leads",
+            () => cluster.Nodes.Values.All(node => node.Find(Orders)?.Leadership.Leader == leader));
         cluster.Network.HealAll();
         await cluster.WaitUntilInSyncAsync(Orders);
     }
