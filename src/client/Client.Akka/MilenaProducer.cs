@@ -154,6 +154,7 @@ public static class MilenaProducer
         var keys = settings.Keys ?? Serdes.For<TKey>();
         var values = settings.Values ?? Serdes.For<TValue>();
         return Flow.Create<ProducerMessage<TKey, TValue, PartitionOffset>>()
+            .Via(new SplitRecordStage<TKey, TValue>())
             .GroupedWithin(settings.Parallelism, settings.TransactionInterval)
             .Via(new TransactionStage<TKey, TValue>(() => new(settings.Client, keys, values, transactionalId)))
             .SelectMany(static results => results);

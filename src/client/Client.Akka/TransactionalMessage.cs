@@ -36,4 +36,16 @@ public sealed class PartitionOffset
     internal long PreviousEndOffset { get; }
 
     internal CommittedOffset Next { get; }
+
+    /// <param name="endOffset">The offset after the last record that has reached the sink.</param>
+    internal InvalidOperationException CreateOutOfOrderError(long endOffset)
+    {
+        var problem = Offset < endOffset
+            ? "again. "
+            : $"before offset {PreviousEndOffset - 1}, which a commit would lose. ";
+        return new InvalidOperationException(
+            $"Offset {Offset} of {Partition} has reached a transactional sink {problem}"
+                + "Keep the order of each partition, and make exactly one message of each record: "
+                + "ProducerMessage.PassThrough sends nothing, and ProducerMessage.Multi several records.");
+    }
 }

@@ -261,6 +261,7 @@ internal sealed class ConsumerSession<TKey, TValue> : ILeaseCommitter, IDrainabl
 
             if (_leases.TryGetValue(first.TopicPartition, out var holder))
             {
+                NoteSplitRecord(holder.Lease);
                 holder.Inbox.Add(
                     holder.Lease, new ArraySegment<ConsumedRecord<TKey, TValue>>(records, start, end - start));
                 if (_sharedInbox is null)
@@ -275,6 +276,15 @@ internal sealed class ConsumerSession<TKey, TValue> : ILeaseCommitter, IDrainabl
         {
             await _sharedInbox.WaitForCapacityAsync(MaxCapacityWait, _stopping.Token).ConfigureAwait(false);
             _sharedInbox.PauseIfFull();
+        }
+    }
+
+    private void NoteSplitRecord(PartitionLease lease)
+    {
+        if (_settings.IsTransactional
+            && _consumer.FindStartCommit(lease.Partition) is { Metadata: SplitRecord.CommitMetadata } start)
+        {
+            lease.SplitRecord ??= new SplitRecord(start.Offset, _settings.Options.MaxPollInterval);
         }
     }
 

@@ -50,6 +50,9 @@ internal sealed class PartitionLease(TopicPartition partition, ILeaseCommitter c
     /// </summary>
     public long PreviousEndOffset { get; private set; }
 
+    /// <summary>The lease's first record, if it is marked. Set before any record is emitted.</summary>
+    public SplitRecord? SplitRecord { get; set; }
+
     /// <summary>Whether no more records of the partition are emitted.</summary>
     public bool IsEnding
     {

@@ -83,7 +83,7 @@ internal sealed class TransactionWriter<TKey, TValue>(
                 : position.Lease.CommittedEndOffset;
             if (position.PreviousEndOffset != end)
             {
-                throw CreateOutOfOrderError(position, end);
+                throw position.CreateOutOfOrderError(end);
             }
 
             offsets[position.Lease] = position.Next;
@@ -92,24 +92,13 @@ internal sealed class TransactionWriter<TKey, TValue>(
         return offsets;
     }
 
-    private static InvalidOperationException CreateOutOfOrderError(PartitionOffset position, long endOffset)
-    {
-        var problem = position.Offset < endOffset
-            ? "again. "
-            : $"before offset {position.PreviousEndOffset - 1}, which a commit would lose. ";
-        return new InvalidOperationException(
-            $"Offset {position.Offset} of {position.Partition} has reached a transactional sink "
-                + problem
-                + "Keep the order of each partition, and make exactly one message of each record: ProducerMessage.PassThrough sends "
-                + "nothing, and ProducerMessage.Multi several records.");
-    }
-
     private Producer GetProducer(ILeaseCommitter source) => _producer ??= client.CreateProducer(
         client.Options.Producer with { TransactionalId = transactionalId ?? $"{source.Group}-{Guid.NewGuid():N}" });
 
     /// <summary>
     /// A second message for a record fails the stream. If the first has already committed the record, this moves the
-    /// group back, so that the next stream produces the second message too.
+    /// group back, so that the next stream produces the second message too. The commit marks a
+    /// <see cref="SplitRecord"/>.
     /// </summary>
     private async Task RewindToRepeatedRecordsAsync(ILeaseCommitter source, List<PartitionOffset> inputs)
     {
@@ -117,7 +106,9 @@ internal sealed class TransactionWriter<TKey, TValue>(
             .Where(input => input.Offset < input.Lease.CommittedEndOffset)
             .OrderBy(input => input.Offset)
             .DistinctBy(input => input.Partition)
-            .ToDictionary(input => input.Partition, input => input.Next with { Offset = input.Offset });
+            .ToDictionary(
+                input => input.Partition,
+                input => input.Next with { Offset = input.Offset, Metadata = SplitRecord.CommitMetadata });
         if (offsets.Count == 0)
         {
             return;

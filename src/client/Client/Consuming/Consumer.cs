@@ -75,6 +75,9 @@ public sealed class Consumer<TKey, TValue> : IAsyncEnumerable<ConsumedRecord<TKe
     /// <summary>The id of the topic from which the partition's last records were returned; empty if unknown.</summary>
     internal Guid GetReadTopicId(TopicPartition partition) => _core.Fetcher.Find(partition)?.ReadTopicId ?? Guid.Empty;
 
+    /// <inheritdoc cref="PartitionPosition.StartCommit"/>
+    internal CommittedOffset? FindStartCommit(TopicPartition partition) => _core.Fetcher.Find(partition)?.StartCommit;
+
     /// <summary>
     /// Replaces the subscription with these topics, from the next read on. A topic that does not exist yet is read once
     /// it exists.

@@ -233,6 +233,57 @@ public sealed class TransactionalStreamTests(NodeFixture node) : StreamTest(node
         Assert.Equal(0, next.Record.Offset);
     }
 
+    [Theory]
+    [InlineData("drains")]
+    [InlineData("continues")]
+    [InlineData("splits")]
+    public async Task A_record_that_once_had_two_messages_is_not_committed_with_its_first(string ending)
+    {
+        await FillAsync(_name, partitions: 2, count: 0);
+        await SendAsync(_name, partition: 0, from: 0, count: 1);
+        var source = MilenaConsumer.TransactionalSource(CreateConsumerSettings(_name), Subscriptions.Topics(_name));
+        var sink = MilenaProducer.TransactionalSink(new ProducerSettings<string, int>(Client) { Parallelism = 1 });
+        var failing = source.SelectMany(message => new[] { Copy(message), Copy(message) })
+            .ToMaterialized(sink, DrainingControl.Create)
+            .Run(Materializer);
+        await Assert.ThrowsAsync<InvalidOperationException>(() => failing.StreamCompletion.WaitAsync(Deadline));
+        await failing.Control.IsShutdown.WaitAsync(Deadline);
+
+        // The commit of partition 1 shows that the sink has had the earlier message of partition 0.
+        var read = CreateSignal();
+        List<TransactionalMessage<string, int>> messages = [];
+        var restarted = Run(source.Select(message =>
+        {
+            messages.Add(message);
+            read.TrySetResult();
+            var isSecondMessageDue = message.Record.Value < 0;
+            return isSecondMessageDue ? messages[0] : message;
+        }));
+        await read.Task.WaitAsync(Deadline);
+        await SendAsync(_name, partition: 1, from: 0, count: 1);
+        await WhenCopiedAsync(1, restarted);
+        Assert.Equal([0, 1], await GetCommittedOffsetsAsync(_name));
+
+        switch (ending)
+        {
+            case "drains":
+                await restarted.DrainAndShutdownAsync().WaitAsync(Deadline);
+                Assert.Equal(2, await WhenCommittedAsync(_name, atLeast: 2));
+                break;
+            case "continues":
+                await SendAsync(_name, partition: 0, from: 1, count: 1);
+                await WhenCopiedAsync(3, restarted);
+                Assert.Equal([2, 1], await GetCommittedOffsetsAsync(_name));
+                break;
+            default:
+                await SendAsync(_name, partition: 1, from: -1, count: 1);
+                await Assert.ThrowsAsync<InvalidOperationException>(
+                    () => restarted.StreamCompletion.WaitAsync(Deadline));
+                Assert.Equal([0], (await ReadCommittedOutputAsync())["0"]);
+                break;
+        }
+    }
+
     [Fact]
     public async Task A_second_message_fails_the_stream_also_after_its_partition_was_revoked()
     {

@@ -42,6 +42,7 @@ internal sealed partial class PartitionFetch(
             {
                 fetcher.RunLocked(() =>
                 {
+                    position.StartCommit = offset;
                     position.SetOffset(offset.Offset, offset.LeaderEpoch);
                     position.CommittedOffset = found.Moved.Contains(position.Partition) ? -1 : offset.Offset;
                 });

@@ -52,6 +52,9 @@ internal sealed class PartitionPosition
     /// <summary>UTC milliseconds since 1970, or a constant of <see cref="OffsetQuery"/>.</summary>
     public long Timestamp { get; private set; }
 
+    /// <summary>The group's commit at which reading began; null if it began elsewhere.</summary>
+    public CommittedOffset? StartCommit { get; set; }
+
     /// <summary>The next offset to ask a broker for.</summary>
     public long FetchOffset { get; set; } = -1;
 
