@@ -21,25 +21,25 @@ internal sealed class KeyCalls(ClusterLink cluster)
         LogPins pins,
         string topic,
         byte[] key,
-        long expectedVersion,
+        KeyTag expected,
         byte[] batch,
         bool isIdNew,
         CancellationToken cancellation)
     {
         // Retries keep the first attempt's origin. A read may meanwhile return the same number from another log.
-        LogVersion? origin = pins.Contains(topic) ? default(LogVersion) : null;
+        LogVersion? origin = expected.HasLog || pins.Contains(topic) ? expected.Log : null;
         return SendToLeaderWithRetriesAsync(pins, topic, key, SendAppendAsync, cancellation);
 
         async Task<(ErrorCode, string?, AppendResult)> SendAppendAsync(
             Guid topicId, PartitionView leader, CancellationToken token)
         {
             var partition = new TopicPartition(topic, leader.Index);
-            origin ??= _origins.FindLog(partition, expectedVersion);
+            origin ??= _origins.FindLog(partition, expected.Version);
             var append = new AppendToKeysRequest.KeyAppend
             {
                 TopicId = topicId,
                 PartitionIndex = leader.Index,
-                ExpectedVersion = expectedVersion,
+                ExpectedVersion = expected.Version,
                 LogId = origin.Value.LogId,
                 ForkId = origin.Value.ForkId,
                 IsIdNew = isIdNew,
@@ -48,10 +48,11 @@ internal sealed class KeyCalls(ClusterLink cluster)
             var sender = _senders.GetOrAdd(
                 leader.Leader, static (broker, link) => new KeyAppendSender(link, broker), cluster);
             var result = await sender.SendAsync(append, token).ConfigureAwait(false);
-            _origins.RememberLog(partition, result.Version, new LogVersion(result.LogId, result.ForkId));
+            var log = new LogVersion(result.LogId, result.ForkId);
+            _origins.RememberLog(partition, result.Version, log);
             if (result.ErrorCode == KeyIndexes.Conflict)
             {
-                throw new VersionConflictException(topic, expectedVersion, result.Version);
+                throw new VersionConflictException(topic, expected.Version, result.Version) { Log = log };
             }
 
             return (result.ErrorCode, result.ErrorMessage, result);

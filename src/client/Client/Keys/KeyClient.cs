@@ -88,47 +88,10 @@ public sealed class KeyClient
         string? appendId = null,
         CancellationToken cancellation = default)
     {
-        ArgumentOutOfRangeException.ThrowIfLessThan(expectedVersion, KeyVersion.Any);
-        ArgumentOutOfRangeException.ThrowIfZero(records.Count);
-        if (appendId is "")
-        {
-            throw new ArgumentException("The append id is empty. Give null for a random one.", nameof(appendId));
-        }
-
-        keys ??= GetDefaultSerde<TKey>();
-        values ??= GetDefaultSerde<TValue>();
-        var keyBytes = await SerializeKeyAsync(topic, key, keys, cancellation).ConfigureAwait(false);
-        var id = appendId is null ? CreateRandomAppendId() : Encoding.UTF8.GetBytes(appendId);
-        ThrowIfPastLimit(KeyIndexes.CheckLimits(keyBytes.Length, records.Count, id.Length));
-        foreach (var record in records)
-        {
-            if (Preparation.StartForWrite(
-                record.Value,
-                values,
-                new RecordPart(topic, isKey: false, record.Headers),
-                cancellation) is { } preparing)
-            {
-                await preparing.ConfigureAwait(false);
-            }
-        }
-
-        var batch = BuildBatch(topic, key, records, keys, values, id);
-        var result = await _calls.AppendAsync(
-            Pins, topic, keyBytes, expectedVersion, batch, isIdNew: appendId is null, cancellation)
+        var tag = await AppendTaggedAsync(
+            topic, key, new KeyTag(expectedVersion), records, values, keys, appendId, cancellation)
             .ConfigureAwait(false);
-        var hasOtherContent = result.HasOtherCount;
-        if (result.HasOtherValues)
-        {
-            hasOtherContent = await new StoredValueCheck<TValue>(this, topic, values, cancellation)
-                .HasOtherValuesAsync(keyBytes, records, result.Version).ConfigureAwait(false);
-        }
-
-        if (hasOtherContent)
-        {
-            throw new AppendIdConflictException(topic, appendId!, result.Version);
-        }
-
-        return result.Version;
+        return tag.Version;
     }
 
     /// <summary>
@@ -191,6 +154,60 @@ public sealed class KeyClient
         CancellationToken cancellation = default) =>
         FetchPageAsync(topic, key, Latest, maxRecords: 1, values, keys, cancellation);
 
+    /// <summary>As <see cref="AppendRecordsAsync"/>. A version that its log has lost is a conflict.</summary>
+    internal async Task<KeyTag> AppendTaggedAsync<TKey, TValue>(
+        string topic,
+        TKey key,
+        KeyTag expectedVersion,
+        IReadOnlyList<KeyRecord<TValue>> records,
+        ISerde<TValue>? values = null,
+        ISerde<TKey>? keys = null,
+        string? appendId = null,
+        CancellationToken cancellation = default)
+    {
+        ArgumentOutOfRangeException.ThrowIfLessThan(expectedVersion.Version, KeyVersion.Any, nameof(expectedVersion));
+        ArgumentOutOfRangeException.ThrowIfZero(records.Count);
+        if (appendId is "")
+        {
+            throw new ArgumentException("The append id is empty. Give null for a random one.", nameof(appendId));
+        }
+
+        keys ??= GetDefaultSerde<TKey>();
+        values ??= GetDefaultSerde<TValue>();
+        var keyBytes = await SerializeKeyAsync(topic, key, keys, cancellation).ConfigureAwait(false);
+        var id = appendId is null ? CreateRandomAppendId() : Encoding.UTF8.GetBytes(appendId);
+        ThrowIfPastLimit(KeyIndexes.CheckLimits(keyBytes.Length, records.Count, id.Length));
+        foreach (var record in records)
+        {
+            if (Preparation.StartForWrite(
+                record.Value,
+                values,
+                new RecordPart(topic, isKey: false, record.Headers),
+                cancellation) is { } preparing)
+            {
+                await preparing.ConfigureAwait(false);
+            }
+        }
+
+        var batch = BuildBatch(topic, key, records, keys, values, id);
+        var result = await _calls.AppendAsync(
+            Pins, topic, keyBytes, expectedVersion, batch, isIdNew: appendId is null, cancellation)
+            .ConfigureAwait(false);
+        var hasOtherContent = result.HasOtherCount;
+        if (result.HasOtherValues)
+        {
+            hasOtherContent = await new StoredValueCheck<TValue>(this, topic, values, cancellation)
+                .HasOtherValuesAsync(keyBytes, records, result.Version).ConfigureAwait(false);
+        }
+
+        if (hasOtherContent)
+        {
+            throw new AppendIdConflictException(topic, appendId!, result.Version);
+        }
+
+        return new KeyTag(result.Version, new LogVersion(result.LogId, result.ForkId));
+    }
+
     internal KeyClient Pin(string topic, LogVersion version) => new(_cluster, _calls, Pins.With(topic, version));
 
     internal Task<LogHistory> ReadHistoryAsync(string topic, CancellationToken cancellation) =>
@@ -242,7 +259,10 @@ public sealed class KeyClient
         }
 
         long? nextVersion = found.NextVersion < 0 ? null : found.NextVersion;
-        return new KeyPage<TKey, TValue>(records, found.Version, nextVersion);
+        return new KeyPage<TKey, TValue>(records, found.Version, nextVersion)
+        {
+            Log = new LogVersion(found.LogId, found.ForkId),
+        };
     }
 
     private static ConsumedRecord<TKey, TValue> DeserializeRecord<TKey, TValue>(

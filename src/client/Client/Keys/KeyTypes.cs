@@ -16,7 +16,12 @@ public sealed record KeyRecord<TValue>(
 /// </param>
 /// <param name="NextVersion">Where the next page begins; null if no record was left out.</param>
 public sealed record KeyPage<TKey, TValue>(
-    IReadOnlyList<ConsumedRecord<TKey, TValue>> Records, long Version, long? NextVersion);
+    IReadOnlyList<ConsumedRecord<TKey, TValue>> Records, long Version, long? NextVersion)
+{
+    internal LogVersion Log { get; init; }
+
+    internal KeyTag Tag => new(Version, Log);
+}
 
 /// <summary>The key did not have the expected version, so nothing was appended.</summary>
 public sealed class VersionConflictException(string topic, long expectedVersion, long actualVersion)
@@ -27,6 +32,10 @@ public sealed class VersionConflictException(string topic, long expectedVersion,
 
     /// <summary>The version that the key had.</summary>
     public long ActualVersion { get; } = actualVersion;
+
+    internal LogVersion Log { get; init; }
+
+    internal KeyTag ActualTag => new(ActualVersion, Log);
 
     private static string FormatMessage(string topic, long expectedVersion, long actualVersion)
     {

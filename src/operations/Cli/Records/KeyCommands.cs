@@ -86,17 +86,18 @@ internal static class KeyCommands
     private static ClusterCommand CreateVersionCommand()
     {
         var key = new KeyOptions();
+        var withLog = CreateWithLogOption();
         return new ClusterCommand("version", "print the version of a key", async session =>
         {
             using var schemas = RecordOptions.ConnectToRegistry(session, key.Registry);
             var keyBytes = await key.EncodeKeyAsync(session, schemas).ConfigureAwait(false);
-            var page = await session.Client.Keys
-                .ReadPageAsync<byte[], byte[]>(
-                    session.Get(key.Topic), keyBytes, maxRecords: 0, cancellation: session.Stopped)
+            var tag = await new TopicReader(session.Client, schemas).Keys
+                .ReadTagAsync(session.Get(key.Topic), keyBytes, session.Stopped)
                 .ConfigureAwait(false);
-            session.Output.WriteResult(FormattableString.Invariant($"{page.Version}"), ("version", page.Version));
+            var version = GetShownVersion(tag, session.Get(withLog));
+            session.Output.WriteResult(FormattableString.Invariant($"{version}"), ("version", version));
         }, "A key without records has a version too, which an append can expect.")
-        { key.Topic, key.Key, key.Format, key.Registry };
+        { key.Topic, key.Key, withLog, key.Format, key.Registry };
     }
 
     private static ClusterCommand CreateAppendCommand()
@@ -130,6 +131,7 @@ internal static class KeyCommands
         };
         var valueFormat = RecordOptions.Format(
             "--value-format", "what values are, as for produce", ProduceCommand.Formats);
+        var withLog = CreateWithLogOption();
         return new ClusterCommand(
             "append", "append records to a key, all or none, if it has the expected version", async session =>
             {
@@ -138,7 +140,7 @@ internal static class KeyCommands
                     throw new CommandException("Give only one of --value, --file and --delete.");
                 }
 
-                var expected = ParseUserInput("--expect", () => KeyAccess.ParseExpected(session.Get(expect)!));
+                var expected = ParseUserInput("--expect", () => KeyAccess.ParseExpectedTag(session.Get(expect)!));
                 if (session.Get(id) is "")
                 {
                     throw new CommandException("--id is empty.");
@@ -173,10 +175,10 @@ internal static class KeyCommands
 
                 try
                 {
-                    var version = await session.Client.Keys
-                        .AppendRecordsAsync(
-                            topic, keyBytes, expected, records, appendId: appendId, cancellation: session.Stopped)
+                    var tag = await new TopicReader(session.Client, schemas).Keys
+                        .AppendTaggedAsync(topic, keyBytes, expected, records, appendId, session.Stopped)
                         .ConfigureAwait(false);
+                    var version = GetShownVersion(tag, session.Get(withLog));
                     session.Output.WriteResult(
                         $"Appended. The new version is {version}.", ("conflict", false), ("version", version));
                 }
@@ -186,8 +188,19 @@ internal static class KeyCommands
                     throw;
                 }
             }, "With another version, nothing is appended, the error names the actual version, and the exit code is 1.")
-        { key.Topic, key.Key, expect, values, file, delete, headers, id, key.Format, valueFormat, key.Registry };
+        {
+            key.Topic, key.Key, expect, values, file, delete, headers, id, withLog, key.Format, valueFormat,
+            key.Registry,
+        };
     }
+
+    private static Option<bool> CreateWithLogOption() => new("--with-log")
+    {
+        Description = "print the version with its log, so that --expect notices a restored or recreated topic",
+    };
+
+    /// <summary>Without the option, the version is a number, with which scripts may calculate.</summary>
+    private static object GetShownVersion(KeyTag tag, bool withLog) => withLog ? tag.ToString() : tag.Version;
 
     /// <summary>
     /// Buffers all lines for one atomic append, and fails as soon as they exceed the limits of an append.

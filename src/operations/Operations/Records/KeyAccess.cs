@@ -88,13 +88,38 @@ public sealed class KeyAccess
         string? appendId = null,
         CancellationToken cancellation = default)
     {
-        if (expectedVersion != KeyVersion.Any)
+        var tag = await AppendTaggedAsync(topic, key, new KeyTag(expectedVersion), records, appendId, cancellation)
+            .ConfigureAwait(false);
+        return tag.Version;
+    }
+
+    /// <summary>As <see cref="ParseExpected"/>, and also takes a version with its log.</summary>
+    internal static KeyTag ParseExpectedTag(string text) =>
+        KeyTag.TryParse(text.Trim(), out var tag) ? tag : new KeyTag(ParseExpected(text));
+
+    internal async Task<KeyTag> ReadTagAsync(string topic, byte[] key, CancellationToken cancellation)
+    {
+        await ThrowIfMaskedAsync(topic, key, cancellation).ConfigureAwait(false);
+        var page = await _keys.ReadPageAsync<byte[], byte[]>(topic, key, maxRecords: 0, cancellation: cancellation)
+            .ConfigureAwait(false);
+        return page.Tag;
+    }
+
+    internal async Task<KeyTag> AppendTaggedAsync(
+        string topic,
+        byte[] key,
+        KeyTag expected,
+        IReadOnlyList<KeyRecord<byte[]>> records,
+        string? appendId,
+        CancellationToken cancellation)
+    {
+        if (expected.Version != KeyVersion.Any)
         {
             await ThrowIfMaskedAsync(topic, key, cancellation).ConfigureAwait(false);
         }
 
-        return await _keys.AppendRecordsAsync(
-            topic, key, expectedVersion, records, appendId: appendId, cancellation: cancellation)
+        return await _keys.AppendTaggedAsync(
+            topic, key, expected, records, appendId: appendId, cancellation: cancellation)
             .ConfigureAwait(false);
     }
 

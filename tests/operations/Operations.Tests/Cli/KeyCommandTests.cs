@@ -35,6 +35,31 @@ public sealed class KeyCommandTests(MilenaFixture milena) : CommandTest(milena),
             StringComparison.Ordinal);
     }
 
+    [Fact]
+    public async Task A_version_with_its_log_does_not_match_in_a_recreated_topic()
+    {
+        var topic = await CreateIndexedTopicAsync();
+        (await AppendAsync("none")).Succeeded();
+        var old = await ReadVersionAsync();
+        await Client.Admin.DeleteTopicAsync(topic);
+        await CreateIndexedTopicAsync(topic);
+        var appended = (await AppendAsync("none", "--with-log")).Succeeded();
+
+        var conflict = await AppendAsync(old);
+
+        Assert.Equal(ExitCodes.Failure, conflict.ExitCode);
+        Assert.Contains("created again since version 0", conflict.Errors, StringComparison.Ordinal);
+        var current = await ReadVersionAsync();
+        Assert.Equal($"Appended. The new version is {current}.\n", appended);
+        Assert.Equal("Appended. The new version is 1.\n", (await AppendAsync(current)).Succeeded());
+
+        Task<Run> AppendAsync(string expected, params string[] options) =>
+            RunAsync(["key", "append", topic, "a", "--expect", expected, "--value", "x", .. options]);
+
+        async Task<string> ReadVersionAsync() =>
+            (await RunAsync("key", "version", topic, "a", "--with-log")).Succeeded().TrimEnd();
+    }
+
     [Theory]
     [InlineData("text", "")]
     [InlineData("text", "Zoë")]
@@ -89,6 +114,7 @@ public sealed class KeyCommandTests(MilenaFixture milena) : CommandTest(milena),
     [InlineData("append", "--value", "x")]
     [InlineData("append", "--value", "x", "--expect", "-2")]
     [InlineData("append", "--value", "x", "--expect", "")]
+    [InlineData("append", "--value", "x", "--expect", "0@log")]
     [InlineData("append", "--value", "x", "--expect", "any", "--delete")]
     [InlineData("append", "--value", "x", "--expect", "any", "--id", "")]
     [InlineData("read", "--latest", "--from", "1")]
@@ -138,9 +164,9 @@ public sealed class KeyCommandTests(MilenaFixture milena) : CommandTest(milena),
         string[] ArgumentsFor(string topic) => [.. command.Split(' ').Select(word => word == "T" ? topic : word)];
     }
 
-    private async Task<string> CreateIndexedTopicAsync()
+    private async Task<string> CreateIndexedTopicAsync(string? topic = null)
     {
-        var topic = NewName("keys");
+        topic ??= NewName("keys");
         await Client.Admin.CreateTopicAsync(
             topic, partitions: 3, configs: new Dictionary<string, string> { [KeyIndexes.Setting] = "true" });
         return topic;

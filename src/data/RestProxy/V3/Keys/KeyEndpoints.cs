@@ -2,6 +2,7 @@ using System.Buffers;
 using System.Globalization;
 using System.Text;
 using Microsoft.AspNetCore.Http;
+using Milena.Model;
 using Milena.RestProxy.V3.Consuming;
 using Milena.RestProxy.V3.Documentation;
 using Milena.RestProxy.V3.Producing;
@@ -9,7 +10,7 @@ using Milena.RestProxy.V3.Producing;
 namespace Milena.RestProxy.V3.Keys;
 
 /// <summary>
-/// Reads and appends the records of one key, in topics with a key index. The key's version is the entity tag.
+/// Reads and appends the records of one key, in topics with a key index. The entity tag is a <see cref="KeyTag"/>.
 /// </summary>
 internal sealed class KeyEndpoints(Upstream upstream)
 {
@@ -21,7 +22,7 @@ internal sealed class KeyEndpoints(Upstream upstream)
     private const int MaxLimit = 10_000;
 
     private static readonly QueryParameter IfMatch =
-        new("If-Match", "The version that the key must have, in quotes. Otherwise the status is 412.");
+        new("If-Match", "The ETag that the key must have, or its version in quotes. Otherwise the status is 412.");
 
     private static readonly QueryParameter[] ReadParameters =
     [
@@ -79,14 +80,14 @@ internal sealed class KeyEndpoints(Upstream upstream)
         var recordWriter = new RecordText(
             codecs, await upstream.GetSchemasAsync(http), KeyParameter.GetKeyFormat(request), valueFormat);
         var page = await ReadPageAsync(request, await KeyParameter.ReadAsync(request, codecs));
-        http.Response.Headers.ETag = Preconditions.FormatEntityTag(page.Version);
+        SetEntityTag(http.Response, page.Tag);
         http.Response.Headers.CacheControl = "no-cache";
-        if (expectedVersion is not null && expectedVersion != page.Version)
+        if (expectedVersion is { } expected && !expected.Matches(page.Tag))
         {
             await RespondConflictAsync(
-                request, $"The key has version {page.Version}, and If-Match names {expectedVersion}.", page.Version);
+                request, $"The key has version {page.Tag}, and If-Match names {expected}.", page.Version);
         }
-        else if (Preconditions.IsUnchanged(http.Request, page.Version))
+        else if (Preconditions.IsUnchanged(http.Request, page.Tag))
         {
             http.Response.StatusCode = StatusCodes.Status304NotModified;
         }
@@ -106,20 +107,27 @@ internal sealed class KeyEndpoints(Upstream upstream)
         var records = await AppendBody.ReadAsync(request, codecs);
         try
         {
-            var version = await request.Client.Keys.AppendRecordsAsync(
+            var tag = await request.Client.Keys.AppendTaggedAsync(
                 request.Topic, key, expectedVersion, records, appendId: id, cancellation: request.Cancellation);
-            request.Http.Response.Headers.ETag = Preconditions.FormatEntityTag(version);
-            await request.RespondAsync(new KeyVersionData(version), V3Json.Relaxed.KeyVersionData);
+            SetEntityTag(request.Http.Response, tag);
+            await request.RespondAsync(new KeyVersionData(tag.Version), V3Json.Relaxed.KeyVersionData);
         }
         catch (VersionConflictException e)
         {
-            request.Http.Response.Headers.ETag = Preconditions.FormatEntityTag(e.ActualVersion);
+            SetEntityTag(request.Http.Response, e.ActualTag);
             await RespondConflictAsync(request, e.Message, e.ActualVersion);
         }
         catch (AppendIdConflictException e)
         {
             throw new RejectedException(StatusCodes.Status422UnprocessableEntity, e.Message, e);
         }
+    }
+
+    private void SetEntityTag(HttpResponse response, KeyTag tag)
+    {
+        // During an upgrade, a load balancer may send the tag back to any node.
+        var acceptedTag = upstream.Options.HasNodesWithoutLogTags() ? new KeyTag(tag.Version) : tag;
+        response.Headers.ETag = Preconditions.FormatEntityTag(acceptedTag);
     }
 
     private static Task<KeyPage<byte[], byte[]>> ReadPageAsync(ClusterRequest request, byte[] key)

@@ -1,4 +1,3 @@
-using System.Globalization;
 using Microsoft.AspNetCore.Http;
 using Milena.Model;
 
@@ -9,19 +8,19 @@ internal static class Preconditions
 {
     public const string IdempotencyKey = "Idempotency-Key";
 
-    public static string FormatEntityTag(long version) => string.Create(CultureInfo.InvariantCulture, $"\"{version}\"");
+    public static string FormatEntityTag(KeyTag version) => $"\"{version}\"";
 
     /// <summary>
     /// The version that an append expects. It is <see cref="KeyVersion.Any"/> only if the request has neither header.
     /// </summary>
     /// <exception cref="RejectedException">The headers do not name exactly one version.</exception>
-    public static long GetExpectedVersion(HttpRequest request)
+    public static KeyTag GetExpectedVersion(HttpRequest request)
     {
         var matchVersion = ParseIfMatch(request);
         var ifNoneMatch = request.Headers.IfNoneMatch;
         if (ifNoneMatch.Count == 0)
         {
-            return matchVersion ?? KeyVersion.Any;
+            return matchVersion ?? new KeyTag(KeyVersion.Any);
         }
 
         if (matchVersion is not null)
@@ -34,14 +33,14 @@ internal static class Preconditions
             throw V3Errors.BadRequest("In an append, If-None-Match takes only *, which means a key without records.");
         }
 
-        return KeyVersion.None;
+        return new KeyTag(KeyVersion.None);
     }
 
     /// <returns>Null if the request has no such header.</returns>
     /// <exception cref="RejectedException">
     /// The header is not exactly one tag in the format of <see cref="FormatEntityTag"/>.
     /// </exception>
-    public static long? ParseIfMatch(HttpRequest request) => request.Headers.IfMatch switch
+    public static KeyTag? ParseIfMatch(HttpRequest request) => request.Headers.IfMatch switch
     {
         [] => null,
         [var tag] when TryParseEntityTag(tag, out var version) => version,
@@ -52,8 +51,12 @@ internal static class Preconditions
     /// <summary>
     /// Whether the request's If-None-Match header matches this version. A header that cannot be parsed matches nothing.
     /// </summary>
-    public static bool IsUnchanged(HttpRequest request, long version) =>
-        request.GetTypedHeaders().IfNoneMatch.Any(known => known.Tag == "*" || known.Tag == FormatEntityTag(version));
+    public static bool IsUnchanged(HttpRequest request, KeyTag version)
+    {
+        return request.GetTypedHeaders().IfNoneMatch.Any(known => known.Tag == "*" || IsCurrent(known.Tag.Value));
+
+        bool IsCurrent(string? tag) => TryParseEntityTag(tag, out var known) && known.Matches(version);
+    }
 
     /// <returns>The value of the Idempotency-Key header; null if the request has none.</returns>
     /// <exception cref="RejectedException">The header is empty or repeated.</exception>
@@ -75,10 +78,8 @@ internal static class Preconditions
         return id;
     }
 
-    private static bool TryParseEntityTag(string? tag, out long version) =>
-        long.TryParse(RemoveQuotes(tag), CultureInfo.InvariantCulture, out version)
-        && version >= KeyVersion.None
-        && tag == FormatEntityTag(version);
+    private static bool TryParseEntityTag(string? tag, out KeyTag version) =>
+        KeyTag.TryParse(RemoveQuotes(tag) ?? "", out version) && tag == FormatEntityTag(version);
 
     private static string? RemoveQuotes(string? text) => text is ['"', .. var content, '"'] ? content : text;
 }

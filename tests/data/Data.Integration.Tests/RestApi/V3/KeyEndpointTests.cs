@@ -20,8 +20,7 @@ public sealed class KeyEndpointTests(MilenaFixture milena) : IClassFixture<Milen
     public async Task InitializeAsync()
     {
         _cluster = await ClusterInTest.StartAsync(milena.Broker);
-        await Client.Admin.CreateTopicAsync(
-            _topic, 3, configs: new Dictionary<string, string> { [KeyIndexes.Setting] = "true" });
+        await CreateTopicAsync();
     }
 
     public async Task DisposeAsync() => await _cluster.DisposeAsync();
@@ -45,7 +44,7 @@ public sealed class KeyEndpointTests(MilenaFixture milena) : IClassFixture<Milen
         {
             var conflict = await PostAsync("key=a", RecordJson, stale);
             conflict.Body.AssertError(412);
-            Assert.Equal(("\"2\"", 2), (conflict.Tag, (long)conflict.Body.Json["version"]!));
+            Assert.Equal(("\"2\"", 2), (StatusOf(conflict).Tag, (long)conflict.Body.Json["version"]!));
         }
 
         Assert.Null(Assert.Single((await GetAsync("key=a&from=latest")).Body.Json["records"]!.AsArray())!["value"]);
@@ -54,6 +53,26 @@ public sealed class KeyEndpointTests(MilenaFixture milena) : IClassFixture<Milen
         Assert.Equal((412, "\"2\""), StatusOf(await GetAsync("key=a", ("If-Match", "\"1\""))));
         Assert.Equal("""{"version":3}""", (await PostAsync("key=a", RecordJson)).Body.Text);
         Assert.Equal(200, (await PostAsync("key=b", RecordJson, ("If-None-Match", "*"))).Body.Status);
+    }
+
+    [Fact]
+    public async Task An_ETag_does_not_match_the_same_version_of_a_recreated_topic()
+    {
+        var old = (await PostAsync("key=a", RecordJson)).Tag!;
+        Assert.Equal(304, (await GetAsync("key=a", ("If-None-Match", old))).Body.Status);
+        await Client.Admin.DeleteTopicAsync(_topic);
+        await CreateTopicAsync();
+        var current = await PostAsync("key=a", RecordJson);
+        Assert.Equal((200, "\"0\""), StatusOf(current));
+
+        var conflict = await PostAsync("key=a", RecordJson, ("If-Match", old));
+
+        Assert.Contains("created again", conflict.Body.AssertError(412), StringComparison.Ordinal);
+        Assert.Equal(current.Tag, conflict.Tag);
+        Assert.Equal(412, (await GetAsync("key=a", ("If-Match", old))).Body.Status);
+        Assert.Equal(200, (await GetAsync("key=a", ("If-None-Match", old))).Body.Status);
+        Assert.Equal(current.Tag, (await GetAsync("key=a", ("If-Match", current.Tag!))).Tag);
+        Assert.Equal((200, "\"1\""), StatusOf(await PostAsync("key=a", RecordJson, ("If-Match", current.Tag!))));
     }
 
     [Fact]
@@ -80,7 +99,7 @@ public sealed class KeyEndpointTests(MilenaFixture milena) : IClassFixture<Milen
         string[] invalidTags =
         [
             "", " ", "-1", "\"", "\"\"", "\"-2\"", "\"-01\"", "\" -1\"", "W/\"-1\"", "\"-1\", \"0\"", "*",
-            "\"99999999999999999999\"",
+            "\"99999999999999999999\"", "\"0@\"", "\"0@log\"", "\"@\"",
         ];
         string[] invalidHeaders =
         [
@@ -213,7 +232,16 @@ public sealed class KeyEndpointTests(MilenaFixture milena) : IClassFixture<Milen
         Assert.Contains(KeyIndexes.Setting, unindexedTopicResponse.AssertError(40002));
     }
 
-    private static (int Status, string? Tag) StatusOf(Tagged response) => (response.Body.Status, response.Tag);
+    /// <returns>The status, and the ETag without its log version.</returns>
+    private static (int Status, string? Tag) StatusOf(Tagged response) =>
+        (response.Body.Status, response.Tag?.Split('@') is [var version, _] ? $"{version}\"" : response.Tag);
+
+    private async Task CreateTopicAsync()
+    {
+        await Client.Admin.CreateTopicAsync(
+            _topic, 3, configs: new Dictionary<string, string> { [KeyIndexes.Setting] = "true" });
+        await milena.Broker.WaitForMetadataAsync();
+    }
 
     private Task<Tagged> GetAsync(string query, params (string, string)[] headers) =>
         SendAsync(HttpMethod.Get, query, null, headers);
