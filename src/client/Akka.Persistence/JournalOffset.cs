@@ -13,11 +13,13 @@ namespace Milena.Akka.Persistence;
 public sealed class JournalOffset : Offset
 {
     private const char LogSeparator = '@';
+    private const char PartsSeparator = '+';
 
-    internal JournalOffset(ImmutableArray<long> next, LogVersion? log)
+    internal JournalOffset(ImmutableArray<long> next, LogVersion? log, ImmutableSortedDictionary<int, int> emittedParts)
     {
         Next = next;
         Log = log;
+        EmittedParts = emittedParts;
     }
 
     internal ImmutableArray<long> Next { get; }
@@ -25,11 +27,17 @@ public sealed class JournalOffset : Offset
     /// <summary>Null in an offset of release 0.4.0.</summary>
     internal LogVersion? Log { get; }
 
+    /// <summary>
+    /// For each partition whose next record is an event that an adapter splits, how many of its parts were emitted.
+    /// </summary>
+    internal ImmutableSortedDictionary<int, int> EmittedParts { get; }
+
     /// <summary>Reads what <see cref="ToString"/> has returned.</summary>
     /// <exception cref="FormatException">The text is something else.</exception>
     public static JournalOffset Parse(string text)
     {
-        var sections = text.Split(LogSeparator, 2);
+        var positionAndParts = text.Split(PartsSeparator, 2);
+        var sections = positionAndParts[0].Split(LogSeparator, 2);
         List<long> offsets = [];
         foreach (var part in sections[0].Split(','))
         {
@@ -43,7 +51,13 @@ public sealed class JournalOffset : Offset
         }
 
         LogVersion? log = sections is [_, var version] ? LogVersion.Parse(version) : null;
-        return new JournalOffset([.. offsets], log);
+        var emittedParts = ImmutableSortedDictionary<int, int>.Empty;
+        if (positionAndParts is [_, var partsText])
+        {
+            emittedParts = ParseEmittedParts(partsText, offsets.Count);
+        }
+
+        return new JournalOffset([.. offsets], log, emittedParts);
     }
 
     /// <summary>
@@ -60,20 +74,56 @@ public sealed class JournalOffset : Offset
         }
 
         var order = Next.Sum().CompareTo(offset.Next.Sum());
-        return order != 0 ? order : Next.AsSpan().SequenceCompareTo(offset.Next.AsSpan());
+        if (order == 0)
+        {
+            order = Next.AsSpan().SequenceCompareTo(offset.Next.AsSpan());
+        }
+
+        return order != 0 ? order : EmittedParts.Values.Sum().CompareTo(offset.EmittedParts.Values.Sum());
     }
 
     /// <inheritdoc/>
     public override bool Equals(object? obj) =>
-        obj is JournalOffset other && Next.AsSpan().SequenceEqual(other.Next.AsSpan());
+        obj is JournalOffset other
+        && Next.AsSpan().SequenceEqual(other.Next.AsSpan())
+        && EmittedParts.SequenceEqual(other.EmittedParts);
 
     /// <inheritdoc/>
     public override int GetHashCode() => Next.Aggregate(0, HashCode.Combine);
 
-    /// <summary>The offsets with commas between them, and then the log version: <c>12,0,7@VERSION</c>.</summary>
+    /// <summary>
+    /// The offsets with commas between them, and then the log version: <c>12,0,7@VERSION</c>. Within a split event, its
+    /// partition and the number of emitted parts follow: <c>+2:1</c>.
+    /// </summary>
     public override string ToString()
     {
         var offsets = string.Join(',', Next);
-        return Log is { } log ? $"{offsets}{LogSeparator}{log}" : offsets;
+        var position = Log is { } log ? $"{offsets}{LogSeparator}{log}" : offsets;
+        if (EmittedParts.IsEmpty)
+        {
+            return position;
+        }
+
+        var parts = string.Join(',', EmittedParts.Select(entry => $"{entry.Key}:{entry.Value}"));
+        return $"{position}{PartsSeparator}{parts}";
+    }
+
+    private static ImmutableSortedDictionary<int, int> ParseEmittedParts(string text, int partitionCount)
+    {
+        var emittedParts = ImmutableSortedDictionary<int, int>.Empty;
+        foreach (var entry in text.Split(','))
+        {
+            if (entry.Split(':') is not [var partitionText, var countText]
+                || !int.TryParse(partitionText, NumberStyles.None, CultureInfo.InvariantCulture, out var partition)
+                || !int.TryParse(countText, NumberStyles.None, CultureInfo.InvariantCulture, out var count)
+                || partition >= partitionCount)
+            {
+                throw new FormatException($"'{entry}' is no partition with a number of parts, such as '2:1'.");
+            }
+
+            emittedParts = emittedParts.SetItem(partition, count);
+        }
+
+        return emittedParts;
     }
 }

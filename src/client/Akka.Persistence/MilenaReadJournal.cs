@@ -113,9 +113,10 @@ public sealed class MilenaReadJournal :
         var events = session.Reader.ReadAsync(persistenceId, from, to, refreshInterval, deletedTo: null, cancellation);
         await foreach (var stored in events.ConfigureAwait(false))
         {
+            // A sequence number cannot name a part, so a query that resumes within an event repeats all its parts.
             var before = new Sequence(stored.SequenceNr - 1);
             var after = new Sequence(stored.SequenceNr);
-            foreach (var envelope in await CreateEnvelopesAsync(stored, before, after, cancellation)
+            foreach (var envelope in await CreateEnvelopesAsync(stored, _ => before, after, cancellation)
                 .ConfigureAwait(false))
             {
                 yield return envelope;
@@ -129,11 +130,12 @@ public sealed class MilenaReadJournal :
         Func<StoredEvent, bool> matches,
         [EnumeratorCancellation] CancellationToken cancellation)
     {
-        await foreach (var (stored, before, after) in TopicScan.ReadAsync(
+        await foreach (var found in TopicScan.ReadAsync(
             _store, offset, isLive, matches, cancellation).ConfigureAwait(false))
         {
-            foreach (var envelope in await CreateEnvelopesAsync(stored, before, after, cancellation)
-                .ConfigureAwait(false))
+            var envelopes = await CreateEnvelopesAsync(found.Event, found.GetOffsetWithin, found.After, cancellation)
+                .ConfigureAwait(false);
+            foreach (var envelope in envelopes.Skip(found.EmittedParts))
             {
                 yield return envelope;
             }
@@ -144,15 +146,16 @@ public sealed class MilenaReadJournal :
     /// An event adapter may turn one stored event into several. Only the last of them gets the offset
     /// <paramref name="after"/>, so that a query that resumes from an earlier one does not skip the rest.
     /// </summary>
+    /// <param name="getOffsetWithin">Returns the offset behind the given number of parts.</param>
     private async ValueTask<IEnumerable<EventEnvelope>> CreateEnvelopesAsync(
-        StoredEvent stored, Offset before, Offset after, CancellationToken cancellation)
+        StoredEvent stored, Func<int, Offset> getOffsetWithin, Offset after, CancellationToken cancellation)
     {
         var persistent = await stored.DeserializeAsync(_store.Payloads, cancellation).ConfigureAwait(false);
         var adapter = _adapters.Get(persistent.Payload.GetType());
         var events = adapter.FromJournal(persistent.Payload, persistent.Manifest).Events.ToList();
         return events.Select((adapted, index) =>
         {
-            var offset = index == events.Count - 1 ? after : before;
+            var offset = index == events.Count - 1 ? after : getOffsetWithin(index + 1);
             return new EventEnvelope(
                 offset,
                 persistent.PersistenceId,

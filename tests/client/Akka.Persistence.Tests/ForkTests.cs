@@ -162,6 +162,11 @@ public sealed class ForkTests(MilenaFixture milena)
         Assert.Equal(JournalTests.Events(30, 31), await QueryAsync(app, advised));
         Assert.Equal(JournalTests.Events(30, 31), await QueryAsync(app, $"{seen[1].Offset}"));
         Assert.Equal(JournalTests.Events(30, 31), await QueryAsync(app, "2"));
+
+        // The parts of the lost event must not be skipped in the event that has got its offset.
+        var withinLostEvent = $"{seen[1].Offset}+0:1";
+        error = await Assert.ThrowsAsync<ArgumentException>(() => QueryAsync(app, withinLostEvent));
+        Assert.Equal(advised, error.Message.Split('\'')[3]);
     }
 
     [Fact]

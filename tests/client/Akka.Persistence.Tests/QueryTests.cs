@@ -157,10 +157,31 @@ public sealed class QueryTests(MilenaFixture milena)
         var parts = await app.ToListAsync(app.Queries.CurrentEventsByTag("adapted"));
 
         Assert.Equal(["v2", 1], parts.Select(part => part.Event));
-        Assert.Equal(2, (await app.ToListAsync(app.Queries.CurrentAllEvents(parts[0].Offset))).Count);
+        Assert.Equal(1, Assert.Single(await app.ToListAsync(app.Queries.CurrentAllEvents(parts[0].Offset))).Event);
         Assert.Empty(await app.ToListAsync(app.Queries.CurrentAllEvents(parts[1].Offset)));
         var byId = await app.ToListAsync(app.Queries.CurrentEventsByPersistenceId("a", 0, long.MaxValue));
         Assert.Equal([Offset.Sequence(0), Offset.Sequence(1)], byId.Select(part => part.Offset));
+    }
+
+    [Fact]
+    public async Task A_query_that_resumes_after_each_part_of_split_events_emits_each_part_once()
+    {
+        await using var app = await Application.StartAsync(
+            Client, journal: journal => journal.AddEventAdapter<Splitter>("split", [typeof(Booked)]));
+        await Task.WhenAll(Ids.Select(id => app.WriteAsync(id, new Booked(1))));
+        List<EventEnvelope> seen = [];
+
+        Offset offset = NoOffset.Instance;
+        for (var i = 0; i < 2 * Ids.Length; i++)
+        {
+            seen.AddRange(await app.ToListAsync(app.Queries.CurrentAllEvents(offset).Take(1)));
+            offset = JournalOffset.Parse(seen[^1].Offset.ToString());
+        }
+
+        Assert.Empty(await app.ToListAsync(app.Queries.CurrentAllEvents(offset)));
+        Assert.All(Ids, id => Assert.Equal(
+            ["v2", 1], seen.Where(part => part.PersistenceId == id).Select(part => part.Event)));
+        Assert.All(seen.Zip(seen.Skip(1)), pair => Assert.True(pair.First.Offset.CompareTo(pair.Second.Offset) < 0));
     }
 
     private static object CreateTaggedEvent(int amount) =>

@@ -1,25 +1,34 @@
+using System.Collections.Immutable;
 using Milena.Client;
 using Milena.Model;
 
 namespace Milena.Akka.Persistence.Query;
 
 /// <summary>How far a scan has read each partition, and in which version of the log.</summary>
-/// <param name="log">The version to which the offsets belong; null to adopt the present one.</param>
-internal sealed class ScanPosition(KeyClient keys, string topic, long[] nextOffsets, LogVersion? log)
+/// <param name="start">The offset at which the scan resumes; null at the beginning.</param>
+internal sealed class ScanPosition(KeyClient keys, string topic, long[] nextOffsets, JournalOffset? start)
 {
     private readonly Dictionary<int, int> _checkedEpochs = [];
-    private LogVersion? _log = log;
+    private LogVersion? _log = start?.Log;
+    private ImmutableSortedDictionary<int, int> _emittedParts =
+        start?.EmittedParts ?? ImmutableSortedDictionary<int, int>.Empty;
 
-    public JournalOffset ToOffset() => new([.. nextOffsets], _log);
+    public JournalOffset ToOffset() => new([.. nextOffsets], _log, _emittedParts);
+
+    /// <summary>The offset after the last record that was emitted, whole or in part.</summary>
+    public long GetEmittedEndOffset(int partition) =>
+        nextOffsets[partition] + (_emittedParts.ContainsKey(partition) ? 1 : 0);
 
     /// <summary>Whether a fork may lie before the record. Records behind a fork have another leader epoch.</summary>
     public bool MayFollowFork(ConsumedRecord<string, byte[]> record) =>
         !_checkedEpochs.TryGetValue(record.Partition, out var epoch) || epoch != record.LeaderEpoch;
 
+    public void AdvanceTo(ConsumedRecord<string, byte[]> record) => MoveTo(record.Partition, record.Offset);
+
     public void AdvancePast(ConsumedRecord<string, byte[]> record)
     {
         _checkedEpochs[record.Partition] = record.LeaderEpoch;
-        nextOffsets[record.Partition] = record.Offset + 1;
+        MoveTo(record.Partition, record.Offset + 1);
     }
 
     /// <summary>Adopts the topic's present log version.</summary>
@@ -28,12 +37,15 @@ internal sealed class ScanPosition(KeyClient keys, string topic, long[] nextOffs
     {
         var history = await keys.ReadHistoryAsync(topic, cancellation).ConfigureAwait(false);
         var known = _log ?? history.Version;
-        var sharedOffsets = nextOffsets
-            .Select((next, partition) => Math.Min(next, history.FindDivergence(partition, known) ?? next))
+        var divergences = nextOffsets.Select((_, partition) => history.FindDivergence(partition, known)).ToList();
+        var lostPartitions = Enumerable.Range(0, nextOffsets.Length)
+            .Where(partition => divergences[partition] < GetEmittedEndOffset(partition))
             .ToList();
-        if (!sharedOffsets.SequenceEqual(nextOffsets))
+        if (lostPartitions.Count > 0)
         {
-            var shared = new JournalOffset([.. sharedOffsets], history.Version);
+            var sharedOffsets = nextOffsets.Select((next, partition) => Math.Min(next, divergences[partition] ?? next));
+            var sharedParts = _emittedParts.RemoveRange(lostPartitions);
+            var shared = new JournalOffset([.. sharedOffsets], history.Version, sharedParts);
             throw new ArgumentException(
                 $"The topic '{topic}' was restored, cut over by force or created again, and may have lost events "
                     + $"before the offset {ToOffset()}. Build the projection again from NoOffset. To keep what it has "
@@ -41,5 +53,14 @@ internal sealed class ScanPosition(KeyClient keys, string topic, long[] nextOffs
         }
 
         _log = history.Version;
+    }
+
+    private void MoveTo(int partition, long offset)
+    {
+        if (nextOffsets[partition] != offset)
+        {
+            nextOffsets[partition] = offset;
+            _emittedParts = _emittedParts.Remove(partition);
+        }
     }
 }

@@ -19,8 +19,7 @@ internal static class TopicScan
     };
 
     /// <param name="isLive">False to end after the events that exist.</param>
-    /// <returns>The events that match, each with the offsets before and after it.</returns>
-    public static async IAsyncEnumerable<(StoredEvent Event, JournalOffset Before, JournalOffset After)> ReadAsync(
+    public static async IAsyncEnumerable<ScannedEvent> ReadAsync(
         Store store,
         Offset? offset,
         bool isLive,
@@ -36,10 +35,10 @@ internal static class TopicScan
         await using var disposal = ((IAsyncDisposable)consumer).ConfigureAwait(false);
         var nextOffsets =
             await ResolveStartOffsetsAsync(consumer, partitions, offset, cancellation).ConfigureAwait(false);
-        var position = new ScanPosition(topics.Keys, topics.Events, nextOffsets, (offset as JournalOffset)?.Log);
+        var position = new ScanPosition(topics.Keys, topics.Events, nextOffsets, offset as JournalOffset);
         await position.CheckLogAsync(cancellation).ConfigureAwait(false);
         var endOffsets = await consumer.EndOffsetsAsync(partitions, cancellation).ConfigureAwait(false);
-        if (partitions.Any(partition => nextOffsets[partition.Partition] > endOffsets[partition]))
+        if (partitions.Any(partition => position.GetEmittedEndOffset(partition.Partition) > endOffsets[partition]))
         {
             throw new ArgumentException(
                 $"The offset {offset} is beyond the end of the topic '{topics.Events}'.", nameof(offset));
@@ -63,11 +62,12 @@ internal static class TopicScan
                 }
 
                 var stored = new StoredEvent(record);
-                var before = matches(stored) ? position.ToOffset() : null;
+                position.AdvanceTo(record);
+                var at = matches(stored) ? position.ToOffset() : null;
                 position.AdvancePast(record);
-                if (before is not null)
+                if (at is not null)
                 {
-                    yield return (stored, before, position.ToOffset());
+                    yield return new ScannedEvent(stored, record.Partition, at, position.ToOffset());
                 }
             }
 
