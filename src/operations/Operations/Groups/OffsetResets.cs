@@ -61,7 +61,10 @@ public static class OffsetResets
                     ?? throw new ClientException(
                         ErrorCode.InvalidRequest,
                         $"The group '{group}' has committed no offset for {partition} that could be shifted.");
-                steps.Add(new ResetStep(partition, from, to, start, end));
+
+                // Without its mark, a consumer with ReplayFrom would undo the reset by another replay.
+                var metadata = Replay.IsMark(offset.Metadata) ? offset.Metadata : "";
+                steps.Add(new ResetStep(partition, from, to, start, end) { Metadata = metadata });
             }
 
             var (members, type) = await ReadMemberCountAndTypeAsync(client, group, cancellation).ConfigureAwait(false);
@@ -72,13 +75,15 @@ public static class OffsetResets
         /// <returns>An error for each partition that could not be changed. All fail if the group has members.</returns>
         public Task<Results<TopicPartition>> ResetAsync(ResetPlan plan, CancellationToken cancellation = default)
         {
-            var offsets = plan.Steps.ToDictionary(step => step.Partition, step => step.To);
             if (plan.Type == GroupOffsets.ShareGroupType)
             {
+                var offsets = plan.Steps.ToDictionary(step => step.Partition, step => step.To);
                 return client.Admin.AlterShareOffsetsAsync(plan.Group, offsets, cancellation);
             }
 
-            return client.Admin.AlterGroupOffsetsAsync(plan.Group, offsets, cancellation);
+            var commits = plan.Steps.ToDictionary(
+                step => step.Partition, step => new CommittedOffset(step.To, step.Metadata));
+            return client.Admin.AlterGroupOffsetsAsync(plan.Group, commits, cancellation);
         }
     }
 

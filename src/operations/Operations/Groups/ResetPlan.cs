@@ -18,6 +18,9 @@ public sealed record ResetStep(TopicPartition Partition, long? From, long To, lo
 
     /// <summary>How many unread records the group will skip.</summary>
     public long PassedOver => From is { } from ? Math.Max(0, To - Math.Max(from, Start)) : 0;
+
+    /// <summary>The metadata to commit with the new offset.</summary>
+    internal string Metadata { get; init; } = "";
 }
 
 /// <summary>

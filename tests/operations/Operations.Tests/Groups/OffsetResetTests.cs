@@ -28,6 +28,24 @@ public sealed class OffsetResetTests(MilenaFixture milena) : IClassFixture<Milen
     }
 
     [Fact]
+    public async Task A_reset_keeps_the_mark_of_a_finished_replay_and_no_other_metadata()
+    {
+        const string Mark = "replayed from 2026-05-01T12:00:00.0000000Z";
+        await FillAsync("marked", partitions: 2, records: 2);
+        var offsets = new Dictionary<TopicPartition, CommittedOffset>
+        {
+            [new("marked", 0)] = new(1, Mark),
+            [new("marked", 1)] = new(1, "of offset 1"),
+        };
+        (await Client.Admin.AlterGroupOffsetsAsync("markers", offsets)).ThrowIfFailed();
+
+        (await Client.ResetAsync(await Client.PlanResetAsync("markers", ResetTarget.Latest))).ThrowIfFailed();
+
+        var committed = await Client.Admin.ListGroupOffsetsAsync("markers");
+        Assert.Equal([new(2, Mark), new(2)], offsets.Keys.Select(partition => committed[partition]));
+    }
+
+    [Fact]
     public async Task Some_partitions_are_reset_and_others_stay()
     {
         await FillAsync("partly", partitions: 3, records: 4);

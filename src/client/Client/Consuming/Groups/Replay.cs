@@ -12,10 +12,16 @@ namespace Milena.Client;
 internal sealed partial class Replay(
     ClusterLink cluster, OffsetCommitter offsets, ConsumerOptions options, DateTimeOffset from)
 {
+    private const string MetadataPrefix = "replayed from ";
+
     private readonly ILogger _logger = cluster.Options.Logs.CreateLogger("Milena.Client.Consumer");
 
     public string CommitMetadata { get; } =
-        $"replayed from {from.UtcDateTime.ToString("O", CultureInfo.InvariantCulture)}";
+        MetadataPrefix + from.UtcDateTime.ToString("O", CultureInfo.InvariantCulture);
+
+    /// <summary>Whether a commit's metadata keeps a replay from happening again.</summary>
+    public static bool IsMark(string? metadata) =>
+        metadata?.StartsWith(MetadataPrefix, StringComparison.Ordinal) is true;
 
     /// <summary>Finds the start offsets. None is above the committed offset, because that would skip records.</summary>
     public async Task<OffsetCommitter.Found> FindStartOffsetsAsync(
