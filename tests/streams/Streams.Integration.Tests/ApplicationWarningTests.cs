@@ -91,6 +91,27 @@ public sealed class ApplicationWarningTests(BrokerFixture milena) : IClassFixtur
         Assert.Contains("does not restore Tally.Last", Assert.Single(app.Warnings), StringComparison.Ordinal);
     }
 
+    [Fact]
+    public async Task Only_a_step_that_makes_a_value_of_a_null_number_is_a_warning()
+    {
+        (await Client.Admin.CreateTopicsAsync([new NewTopic(_id, 1)])).ThrowIfFailed();
+        var numbers = _builder.Stream<string, long>(_id);
+        numbers.MapValues(number => number == 0 ? null : "some", name: "checked");
+        numbers.Filter((_, number) => number > 0).MapValues(number => number + 1, name: "filtered");
+        numbers.MapValues(number => number + 1, name: "a");
+        numbers.Map((key, number) => (key, number + 1), name: "b");
+        numbers.FlatMapValues(number => new[] { number }, name: "c");
+        numbers.FlatMap((key, number) => new[] { (key, number) }, name: "d");
+        numbers.ToTable(store: "numbers");
+        await using var app = _builder.Start(Client, _id);
+
+        await Client.SendAsync<string, string>(_id, "tea", null);
+        await Client.SendAsync(_id, "milk", 1L);
+
+        await app.WhenAsync(() => app.KeyValueStore<string, long>("numbers").All().Any());
+        Assert.Equal(["a", "b", "c", "d"], app.Warnings.Select(warning => warning.Split('\'')[1]));
+    }
+
     private async Task CountWithPolicyAsync(string policy, int[] daysAgo)
     {
         await Client.Admin.AlterConfigAsync(ConfigResource.Topic($"{_id}-counts-changelog"), "cleanup.policy", policy);

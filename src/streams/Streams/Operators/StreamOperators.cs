@@ -38,11 +38,31 @@ internal sealed class Filter<TKey, TValue>(Func<TKey, TValue, bool> predicate, b
     }
 }
 
+/// <summary>A step whose function makes new values of a record's value.</summary>
+internal abstract class Mapper<TKey, TValue, TNewKey, TNewValue> : Operator<TKey, TValue, TNewKey, TNewValue>
+{
+    /// <summary>Warns if the function has made a value of a null that it could not tell from 0.</summary>
+    protected void ForwardResult(in Record<TKey, TValue> input, in Record<TNewKey, TNewValue> result)
+    {
+        if (!input.HasValue && input.Value is not null && result.HasValue)
+        {
+            TaskContext.Current?.Warnings?.RaiseWarning(
+                WarningKind.MappedNull,
+                Name,
+                $"The step '{Name}' has made a value of a null, such as a table's deletion, which it got as "
+                    + $"default({typeof(TValue).Name}). Filter such records out, return null for them, or use a "
+                    + "nullable type.");
+        }
+
+        Forward(result);
+    }
+}
+
 internal sealed class MapValues<TKey, TValue, TNewValue>(Func<TKey, TValue, TNewValue> map)
-    : Operator<TKey, TValue, TKey, TNewValue>
+    : Mapper<TKey, TValue, TKey, TNewValue>
 {
     public override void Receive(in Record<TKey, TValue> record) =>
-        Forward(record.With(Maybe.Of(map(record.Key, record.Value))));
+        ForwardResult(record, record.With(Maybe.Of(map(record.Key, record.Value))));
 }
 
 internal sealed class SelectKey<TKey, TValue, TNewKey>(Func<TKey, TValue, TNewKey> select)
@@ -53,36 +73,36 @@ internal sealed class SelectKey<TKey, TValue, TNewKey>(Func<TKey, TValue, TNewKe
 }
 
 internal sealed class Map<TKey, TValue, TNewKey, TNewValue>(Func<TKey, TValue, (TNewKey Key, TNewValue Value)> map)
-    : Operator<TKey, TValue, TNewKey, TNewValue>
+    : Mapper<TKey, TValue, TNewKey, TNewValue>
 {
     public override void Receive(in Record<TKey, TValue> record)
     {
         var (key, value) = map(record.Key, record.Value);
-        Forward(new Record<TNewKey, TNewValue>(Maybe.Of(key), Maybe.Of(value), record.TimestampMs, record.Headers));
+        ForwardResult(record, record.WithKey(key).WithValue(value));
     }
 }
 
 internal sealed class FlatMap<TKey, TValue, TNewKey, TNewValue>(
     Func<TKey, TValue, IEnumerable<(TNewKey Key, TNewValue Value)>> map)
-    : Operator<TKey, TValue, TNewKey, TNewValue>
+    : Mapper<TKey, TValue, TNewKey, TNewValue>
 {
     public override void Receive(in Record<TKey, TValue> record)
     {
         foreach (var (key, value) in map(record.Key, record.Value))
         {
-            Forward(new Record<TNewKey, TNewValue>(Maybe.Of(key), Maybe.Of(value), record.TimestampMs, record.Headers));
+            ForwardResult(record, record.WithKey(key).WithValue(value));
         }
     }
 }
 
 internal sealed class FlatMapValues<TKey, TValue, TNewValue>(Func<TKey, TValue, IEnumerable<TNewValue>> map)
-    : Operator<TKey, TValue, TKey, TNewValue>
+    : Mapper<TKey, TValue, TKey, TNewValue>
 {
     public override void Receive(in Record<TKey, TValue> record)
     {
         foreach (var value in map(record.Key, record.Value))
         {
-            Forward(record.With(Maybe.Of(value)));
+            ForwardResult(record, record.With(Maybe.Of(value)));
         }
     }
 }

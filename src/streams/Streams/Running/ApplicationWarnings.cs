@@ -10,6 +10,7 @@ internal enum WarningKind
     GrowingTopic,
     ChangedState,
     FutureTime,
+    MappedNull,
 }
 
 /// <summary>The problems that need an operator although the application runs. Thread-safe.</summary>
