@@ -41,7 +41,7 @@ public sealed record ProducerOptions
 
     /// <summary>
     /// How long a record waits for its explicitly given partition to exist; null for
-    /// <see cref="ClientOptions.CallTimeout"/>. Later records for the topic wait behind it. With zero, the metadata is
+    /// <see cref="ClientOptions.CallTimeout"/>. Records for other partitions go ahead. With zero, the metadata is
     /// still refreshed once. If this option is set, buffered records also fail after their partition has been missing
     /// for this long (at least one second).
     /// </summary>

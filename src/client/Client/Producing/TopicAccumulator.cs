@@ -7,19 +7,21 @@ namespace Milena.Client;
 internal readonly record struct Appended(ProducerBatch Batch, short Index);
 
 /// <summary>
-/// Adds a topic's records to their batches in call order, even if some must wait for metadata or buffer space.
+/// Adds a topic's records to their batches in call order, even if some must wait for metadata or buffer space. Only a
+/// record whose partition is missing is overtaken, by those for other partitions.
 /// </summary>
 internal sealed class TopicAccumulator(
     string topic, ClusterLink cluster, ProducerOptions options, MemoryBudget memory, Sender sender)
 {
     private readonly ConcurrentDictionary<int, PartitionQueue> _queues = new();
     private readonly StickyPartition _sticky = new();
+    private readonly ParkedAppends _parked = new();
     private readonly Lock _lock = new();
     private Task _lastAppend = Task.CompletedTask;
 
     /// <summary>
-    /// When the last successful refresh for an unknown partition began. It needs no lock, because only waiting appends
-    /// use it, and they run one at a time.
+    /// When the last successful refresh for an unknown partition began. It needs no lock, because an outdated
+    /// value only causes another refresh.
     /// </summary>
     private long _refreshedAt = long.MinValue;
 
@@ -51,7 +53,8 @@ internal sealed class TopicAccumulator(
             }
 
             var isPartitionUnknown = record.Partition is { } partition && partition >= view.Partitions.Length;
-            if (isPartitionUnknown || !memory.TryTake(record.Bytes))
+            var mayOvertake = !_parked.WhenEndedBelow(view.Partitions.Length).IsCompleted;
+            if (isPartitionUnknown || mayOvertake || !memory.TryTake(record.Bytes))
             {
                 appended = default;
                 return false;
@@ -77,7 +80,7 @@ internal sealed class TopicAccumulator(
             _lastAppend = appending;
             // Cancellation ends only the caller's wait. The task itself still waits for the earlier calls, which keeps
             // the order.
-            return appending.WaitAsync(cancellation);
+            return appending.Unwrap().WaitAsync(cancellation);
         }
     }
 
@@ -112,6 +115,8 @@ internal sealed class TopicAccumulator(
         }
 
         await last.WaitAsync(cancellation).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        await WhenParkedEndedBelow(int.MaxValue).WaitAsync(cancellation)
+            .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         cancellation.ThrowIfCancellationRequested();
     }
 
@@ -127,7 +132,16 @@ internal sealed class TopicAccumulator(
         return _topicView;
     }
 
-    private async Task<Appended> AppendAfterAsync(
+    private Task WhenParkedEndedBelow(int partitionCount)
+    {
+        lock (_lock)
+        {
+            return _parked.WhenEndedBelow(partitionCount);
+        }
+    }
+
+    /// <returns>Completes when the next record may follow. The inner task is pending for a parked record.</returns>
+    private async Task<Task<Appended>> AppendAfterAsync(
         Task previousAppend, Task<OwnedRecord> pendingRecord, long calledAt, CancellationToken cancellation)
     {
         await previousAppend.ConfigureAwait(
@@ -139,27 +153,65 @@ internal sealed class TopicAccumulator(
             var view = await cluster.GetTopicAsync(topic, cancellation, calledAt).ConfigureAwait(false);
             if (record.Partition is { } partition && partition >= view.Partitions.Length)
             {
-                view = await WaitForPartitionAsync(view, partition, calledAt, cancellation).ConfigureAwait(false);
+                return ParkRecord(record, partition, calledAt, cancellation);
             }
 
-            await memory.TakeAsync(record.AsOutgoing().Bytes, cancellation).ConfigureAwait(false);
-            if (sender.Completer.IsDropping)
-            {
-                // Drop the record now. Otherwise it would hold memory that later records wait for, until the cluster
-                // responds.
-                memory.Return(record.AsOutgoing().Bytes);
-                throw BatchCompleter.CreateTransactionEndedError();
-            }
-
-            var appended = AppendToPartitionQueue(record.AsOutgoing(), view, out var closed);
-            CompressClosedBatch(closed);
-            return appended;
+            // Parked records come first in a partition that has appeared meanwhile.
+            await WhenParkedEndedBelow(view.Partitions.Length).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            return Task.FromResult(await AppendWithMemoryAsync(record, view, cancellation).ConfigureAwait(false));
         }
         catch (Exception e)
         {
             sender.Completer.FailTransaction(e);
             throw;
         }
+    }
+
+    private Task<Appended> ParkRecord(OwnedRecord record, int partition, long calledAt, CancellationToken cancellation)
+    {
+        lock (_lock)
+        {
+            return _parked.Add(partition, AppendParkedAsync);
+        }
+
+        async Task<Appended> AppendParkedAsync(Task previousAppend)
+        {
+            await previousAppend.ConfigureAwait(
+                ConfigureAwaitOptions.SuppressThrowing | ConfigureAwaitOptions.ForceYielding);
+            try
+            {
+                cancellation.ThrowIfCancellationRequested();
+                var view = await cluster.GetTopicAsync(topic, cancellation, calledAt).ConfigureAwait(false);
+                if (partition >= view.Partitions.Length)
+                {
+                    view = await WaitForPartitionAsync(view, partition, calledAt, cancellation).ConfigureAwait(false);
+                }
+
+                return await AppendWithMemoryAsync(record, view, cancellation).ConfigureAwait(false);
+            }
+            catch (Exception e)
+            {
+                sender.Completer.FailTransaction(e);
+                throw;
+            }
+        }
+    }
+
+    private async ValueTask<Appended> AppendWithMemoryAsync(
+        OwnedRecord record, TopicView view, CancellationToken cancellation)
+    {
+        await memory.TakeAsync(record.AsOutgoing().Bytes, cancellation).ConfigureAwait(false);
+        if (sender.Completer.IsDropping)
+        {
+            // Drop the record now. Otherwise it would hold memory that later records wait for, until the cluster
+            // responds.
+            memory.Return(record.AsOutgoing().Bytes);
+            throw BatchCompleter.CreateTransactionEndedError();
+        }
+
+        var appended = AppendToPartitionQueue(record.AsOutgoing(), view, out var closed);
+        CompressClosedBatch(closed);
+        return appended;
     }
 
     /// <summary>

@@ -36,7 +36,6 @@ public sealed class UnknownPartitionTests
         };
 
         var failing = Enumerable.Range(0, 20).Select(number => SendAsync(client, number, partition: 1)).ToList();
-        var knownPartitionSend = SendAsync(client, 7, partition: 0);
         allSent.SetResult();
 
         foreach (var sending in failing)
@@ -45,9 +44,26 @@ public sealed class UnknownPartitionTests
             Assert.Equal(ErrorCode.UnknownTopicOrPartition, error.Code);
         }
 
-        Assert.Equal(0, (await knownPartitionSend.InTime()).Offset);
         // Each refresh uses one of the call timeout's 10 seconds.
         Assert.Equal(10, _refreshes);
+    }
+
+    [Fact]
+    public async Task A_waiting_record_holds_only_its_own_partition_and_a_flush()
+    {
+        await using var client = await ConnectAsync(staleRefreshes: int.MaxValue);
+
+        var waiting = SendAsync(client, 1, partition: 1);
+        await SendAsync(client, 7, partition: 0).InTime();
+        var flushing = client.Producer.FlushAsync();
+        Assert.False(waiting.IsCompleted || flushing.IsCompleted);
+
+        _brokers.OnNonProduceRequest = _ => null;
+        var later = SendAsync(client, 2, partition: 1);
+        await flushing.InTime();
+        Assert.Contains(1, _brokers.GetWrittenValues(1));
+        await later.InTime();
+        Assert.Equal([1, 2], _brokers.GetWrittenValues(1));
     }
 
     [Fact]

@@ -1,0 +1,42 @@
+namespace Milena.Client;
+
+/// <summary>
+/// The appends of one topic that wait for a partition which the metadata lacks. Those of one partition run in order.
+/// Not thread-safe.
+/// </summary>
+internal sealed class ParkedAppends
+{
+    private readonly Dictionary<int, Task> _lastByPartition = [];
+
+    /// <param name="appendAfter">Starts the append, which must wait for the given task.</param>
+    public Task<Appended> Add(int partition, Func<Task, Task<Appended>> appendAfter)
+    {
+        var appending = appendAfter(_lastByPartition.GetValueOrDefault(partition, Task.CompletedTask));
+        _lastByPartition[partition] = appending;
+        return appending;
+    }
+
+    /// <summary>Ends when the present appends for the partitions below the count have succeeded or failed.</summary>
+    public Task WhenEndedBelow(int partitionCount)
+    {
+        if (_lastByPartition.Count == 0)
+        {
+            return Task.CompletedTask;
+        }
+
+        List<Task> pending = [];
+        foreach (var (partition, last) in _lastByPartition)
+        {
+            if (last.IsCompleted)
+            {
+                _lastByPartition.Remove(partition);
+            }
+            else if (partition < partitionCount)
+            {
+                pending.Add(last);
+            }
+        }
+
+        return Task.WhenAll(pending);
+    }
+}
