@@ -28,6 +28,11 @@ public static class GroupOffsetAdministration
         /// <param name="requireStable">Whether to wait while an open transaction has pending offsets (KIP-447).</param>
         public Task<Results<string, IReadOnlyDictionary<TopicPartition, CommittedOffset>>> ListGroupOffsetsAsync(
             IEnumerable<string> groups, bool requireStable = false, CancellationToken cancellation = default) =>
+            admin.ListGroupCommitsAsync(groups, requireStable, minOffset: 0, cancellation);
+
+        /// <param name="minOffset">-1 includes the commits that have only metadata.</param>
+        internal Task<Results<string, IReadOnlyDictionary<TopicPartition, CommittedOffset>>> ListGroupCommitsAsync(
+            IEnumerable<string> groups, bool requireStable, long minOffset, CancellationToken cancellation) =>
             admin.Calls.ForEachAsync<string, IReadOnlyDictionary<TopicPartition, CommittedOffset>>(
                 "list the offsets of the group",
                 groups,
@@ -37,10 +42,9 @@ public static class GroupOffsetAdministration
                     var version = request.VersionOf(ApiKey.OffsetFetch);
                     if (version < FirstVersionWithBatchedGroups)
                     {
-                        await Task.WhenAll(
-                            request.Keys.Select(
-                                group =>
-                                    FetchSingleGroupOffsetsAsync(request, group, requireStable))).ConfigureAwait(false);
+                        var fetches = request.Keys.Select(
+                            group => FetchSingleGroupOffsetsAsync(request, group, requireStable, minOffset));
+                        await Task.WhenAll(fetches).ConfigureAwait(false);
                         return;
                     }
 
@@ -62,7 +66,7 @@ public static class GroupOffsetAdministration
 
                     foreach (var group in response.Groups)
                     {
-                        var offsets = ReadCommittedOffsets(group, topicNames);
+                        var offsets = ReadCommittedOffsets(group, topicNames, minOffset);
                         request.SetResult(group.GroupId, FindFirstError(group), message: null, offsets);
                     }
                 },
@@ -140,7 +144,7 @@ public static class GroupOffsetAdministration
 
     /// <param name="topicNames">Null if the response identifies topics by name.</param>
     private static Dictionary<TopicPartition, CommittedOffset> ReadCommittedOffsets(
-        OffsetFetchResponse.OffsetFetchResponseGroup group, Dictionary<Guid, string>? topicNames)
+        OffsetFetchResponse.OffsetFetchResponseGroup group, Dictionary<Guid, string>? topicNames, long minOffset)
     {
         var offsets = new Dictionary<TopicPartition, CommittedOffset>();
         foreach (var topic in group.Topics)
@@ -152,7 +156,7 @@ public static class GroupOffsetAdministration
                 continue;
             }
 
-            foreach (var partition in topic.Partitions.Where(partition => partition.CommittedOffset >= 0))
+            foreach (var partition in topic.Partitions.Where(partition => partition.CommittedOffset >= minOffset))
             {
                 offsets[new TopicPartition(name, partition.PartitionIndex)] = new CommittedOffset(
                     partition.CommittedOffset, partition.Metadata ?? "", partition.CommittedLeaderEpoch);
@@ -178,7 +182,8 @@ public static class GroupOffsetAdministration
     private static async Task FetchSingleGroupOffsetsAsync(
         AdminRequest<string, IReadOnlyDictionary<TopicPartition, CommittedOffset>> request,
         string group,
-        bool requireStable)
+        bool requireStable,
+        long minOffset)
     {
         var response = await request.RequestAsync(
             new OffsetFetchRequest
@@ -198,7 +203,7 @@ public static class GroupOffsetAdministration
                     firstError = partition.ErrorCode;
                 }
 
-                if (partition.CommittedOffset >= 0)
+                if (partition.CommittedOffset >= minOffset)
                 {
                     var offset = new CommittedOffset(
                         partition.CommittedOffset, partition.Metadata ?? "", partition.CommittedLeaderEpoch);

@@ -16,6 +16,9 @@ public sealed record DeadLetter(ShownRecord Record, string? Target)
 
     /// <summary>Where the sink has read the record.</summary>
     public (string Topic, string? Partition, string? Offset)? Origin { get; init; }
+
+    /// <summary>Whether the letter was known to have been sent again when it was listed.</summary>
+    public bool WasSent { get; init; }
 }
 
 /// <param name="Letters">The dead letters, newest first.</param>

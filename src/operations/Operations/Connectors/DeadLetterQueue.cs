@@ -75,8 +75,10 @@ public sealed class DeadLetterQueue(MilenaClient client, ConnectorDetails connec
                 .SearchAsync(query, cancellation: cancellation)
                 .ConfigureAwait(false);
             var next = page.End == SearchEnd.Complete ? null : page.Next;
-            return new DeadLetterPage(
-                [.. page.Records.Select(record => ToDeadLetter(record, redactor))], next, page.Unavailable);
+            var sent = await SentLetters.ReadAsync(client.Admin, cancellation).ConfigureAwait(false);
+            var letters = page.Records.Select(
+                record => ToDeadLetter(record, redactor) with { WasSent = sent.Contains(record) });
+            return new DeadLetterPage([.. letters], next, page.Unavailable);
         }
         catch (ClientException e) when (e.Code == ErrorCode.UnknownTopicOrPartition)
         {
@@ -87,10 +89,11 @@ public sealed class DeadLetterQueue(MilenaClient client, ConnectorDetails connec
 
     /// <summary>
     /// Writes the rejected record to its topic and partition again, with its key, value, headers and timestamp. The
-    /// dead letter remains in the queue.
+    /// dead letter remains in the queue, and is marked as sent.
     /// </summary>
     /// <exception cref="InvalidOperationException">
-    /// The letter is gone or masked, or its target is not a topic of the connector.
+    /// The letter is gone, masked or was sent since it was listed, its target is not a topic of the connector, or it is
+    /// sent but cannot be marked.
     /// </exception>
     /// <exception cref="ClientException">
     /// The user may not read the queue or write the topic, or the topic refuses the record.
@@ -114,6 +117,13 @@ public sealed class DeadLetterQueue(MilenaClient client, ConnectorDetails connec
                 $"The record is not known to come from a topic that {connector.Status.Name} reads.");
         }
 
+        var sent = await SentLetters.ReadAsync(client.Admin, cancellation).ConfigureAwait(false);
+        if (sent.Contains(letter.Record) && !letter.WasSent)
+        {
+            throw new InvalidOperationException(
+                $"The dead letter at offset {letter.Record.Offset} was sent again meanwhile. Reload the list.");
+        }
+
         // Describing the topic also fails if it was deleted, which keeps the producer from auto-creating it.
         var partitions = (await client.Admin.DescribeTopicAsync(target, cancellation: cancellation)
             .ConfigureAwait(false)).Partitions.Count;
@@ -127,7 +137,18 @@ public sealed class DeadLetterQueue(MilenaClient client, ConnectorDetails connec
             Timestamp = record.Timestamp,
         };
         await using var forwarder = new RecordForwarder(client, client.Options.Producer.WithAllAcks());
-        return await forwarder.SendAsync(resent, cancellation).ConfigureAwait(false);
+        var position = await forwarder.SendAsync(resent, cancellation).ConfigureAwait(false);
+        try
+        {
+            await SentLetters.MarkAsync(client.Admin, letter.Record, cancellation).ConfigureAwait(false);
+        }
+        catch (Exception e) when (e is ClientException or OperationCanceledException)
+        {
+            throw new InvalidOperationException(
+                $"The dead letter at offset {letter.Record.Offset} was sent, but not marked: {e.Message}", e);
+        }
+
+        return position;
     }
 
     /// <summary>

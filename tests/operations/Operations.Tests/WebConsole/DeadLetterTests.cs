@@ -72,6 +72,9 @@ public sealed class DeadLetterTests(ConsoleFixture console)
         await page.GetByRole(AriaRole.Dialog).GetByRole(AriaRole.Button, new() { Name = "Send again" }).ClickAsync();
         await Expect(page.GetByText("Sent again, at offset 1")).ToBeVisibleAsync();
 
+        page = await OpenAsync("ada");
+        await Expect(page.GetByText("Already sent again")).ToBeVisibleAsync();
+
         var resent = (await orders.NextBatchAsync(Wait.Token()))[0];
         Assert.Equal((2, original.Timestamp), (resent.Partition, resent.Timestamp));
         Assert.Equal(original.Key, resent.Key);
@@ -84,7 +87,7 @@ public sealed class DeadLetterTests(ConsoleFixture console)
             var window = await console.OpenAsync($"http://{user}:secret@{node.Console.Authority}/assets/milena.svg");
             await window.GotoAsync($"{node.Console}connector?name=export");
             await window.GetByRole(AriaRole.Link, new() { Name = "Dead letters" }).ClickAsync();
-            await Expect(window.GetByRole(AriaRole.Article).First).ToContainTextAsync("orders, partition 2, offset 0");
+            await Expect(window.GetByRole(AriaRole.Article).First).ToContainTextAsync("orders, partition 2");
             return window;
         }
     }
@@ -110,6 +113,27 @@ public sealed class DeadLetterTests(ConsoleFixture console)
         Assert.Equal(target, letter.Target);
         await Assert.ThrowsAsync<InvalidOperationException>(
             () => queue.SendAgainAsync(letter with { Target = "payments" }));
+    }
+
+    [Fact]
+    public async Task A_letter_is_sent_twice_only_by_a_user_who_has_seen_that_it_was_sent()
+    {
+        await console.Client.Admin.CreateTopicAsync("dead-twice", partitions: 1);
+        await WriteDeadLetterAsync("topics=dead-twice", []);
+        var sink = await WriteDeadLetterAsync("topics=dead-twice", []);
+        var letters = (await OpenQueue().ListAsync(null, [])).Letters;
+        await OpenQueue().SendAgainAsync(letters[0]);
+
+        await Assert.ThrowsAsync<InvalidOperationException>(() => OpenQueue().SendAgainAsync(letters[0]));
+
+        Assert.Equal(1, (await OpenQueue().SendAgainAsync(letters[1])).Offset);
+        await Assert.ThrowsAsync<InvalidOperationException>(() => OpenQueue().SendAgainAsync(letters[0]));
+        var marked = (await OpenQueue().ListAsync(null, [])).Letters[0];
+        Assert.Equal(2, (await OpenQueue().SendAgainAsync(marked)).Offset);
+        // Without offsets, the group of the marks has no lag that could raise an alert.
+        Assert.Empty(await console.Client.Admin.ListGroupOffsetsAsync("milena-dead-letters"));
+
+        DeadLetterQueue OpenQueue() => new(console.Client, sink);
     }
 
     [Fact]
