@@ -1,8 +1,6 @@
 using System.Net;
 using Milena.Client;
 using Milena.Host.Modules;
-using Milena.Metadata.Releases;
-using Milena.Model;
 using Milena.RestProxy;
 
 namespace Milena.Data.Modules;
@@ -20,8 +18,7 @@ internal sealed class RestService(NodeContext node, RestSettings settings, Schem
 
     protected override async Task StartServerAsync(IPEndPoint listen)
     {
-        var options = settings.ToOptions() with { HasNodesWithoutLogTags = HasBrokersBeforeRelease05 };
-        _server = await RestServer.BindAsync(listen, options, Node.Logs, Node.Http.Security);
+        _server = await RestServer.BindAsync(listen, settings.ToOptions(), Node.Logs, Node.Http.Security);
         _client = Node.CreateClient(Name, allowTopicCreation: true);
         _server.Open(
             _client,
@@ -48,8 +45,4 @@ internal sealed class RestService(NodeContext node, RestSettings settings, Schem
             await _client.DisposeAsync();
         }
     }
-
-    private bool HasBrokersBeforeRelease05() =>
-        Node.OwnBroker is { } broker
-        && ReleaseFeatures.FindBrokerBelow(broker.Metadata.Current, ReleaseLevels.Release05) is not null;
 }

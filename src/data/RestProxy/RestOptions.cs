@@ -49,8 +49,5 @@ public sealed record RestOptions
     /// </summary>
     public Uri? AdvertisedUrl { get; init; }
 
-    /// <summary>Whether a node of 0.4.0 or earlier is known, which would refuse an entity tag with a log.</summary>
-    public Func<bool> HasNodesWithoutLogTags { get; init; } = () => false;
-
     public TimeProvider Time { get; init; } = TimeProvider.System;
 }

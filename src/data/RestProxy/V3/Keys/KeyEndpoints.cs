@@ -10,7 +10,8 @@ using Milena.RestProxy.V3.Producing;
 namespace Milena.RestProxy.V3.Keys;
 
 /// <summary>
-/// Reads and appends the records of one key, in topics with a key index. The entity tag is a <see cref="KeyTag"/>.
+/// Reads and appends the records of one key, in topics with a key index. The key's version is the entity tag, on
+/// request with its log.
 /// </summary>
 internal sealed class KeyEndpoints(Upstream upstream)
 {
@@ -18,15 +19,22 @@ internal sealed class KeyEndpoints(Upstream upstream)
     private const string From = "from";
     private const string Latest = "latest";
     private const string Limit = "limit";
+    private const string WithLog = "with_log";
     private const int DefaultLimit = 500;
     private const int MaxLimit = 10_000;
 
     private static readonly QueryParameter IfMatch =
         new("If-Match", "The ETag that the key must have, or its version in quotes. Otherwise the status is 412.");
 
-    private static readonly QueryParameter[] ReadParameters =
+    private static readonly QueryParameter[] CommonParameters =
     [
         .. KeyParameter.Parameters,
+        new(WithLog, "Whether the ETag names the log, so that If-Match notices a restored topic.", "boolean"),
+    ];
+
+    private static readonly QueryParameter[] ReadParameters =
+    [
+        .. CommonParameters,
         new(From, $"The lowest version to return, or {Latest} for only the last record. Left out: 0."),
         new(Limit, $"The most records, up to {MaxLimit}. Left out: {DefaultLimit}. With 0, only the version is read.", "integer"),
         new(ReadRequest.ValueFormatName, "AUTO, BINARY, JSON, STRING, AVRO, JSONSCHEMA or PROTOBUF."),
@@ -54,7 +62,7 @@ internal sealed class KeyEndpoints(Upstream upstream)
             new RouteDoc(
                 "Appends a record or an array of records to a key, all or none, if it has the expected version.")
             {
-                Query = KeyParameter.Parameters,
+                Query = CommonParameters,
                 Headers =
                 [
                     IfMatch,
@@ -72,6 +80,7 @@ internal sealed class KeyEndpoints(Upstream upstream)
     private async Task ReadKeyRecordsAsync(ClusterRequest request)
     {
         ReadRequest.RejectUnknownParameters(request, ReadParameters);
+        var withLog = request.GetQueryFlag(WithLog);
         var http = request.Http;
         var expectedVersion = Preconditions.ParseIfMatch(http.Request);
         var codecs = await upstream.GetCodecsAsync(http);
@@ -80,12 +89,13 @@ internal sealed class KeyEndpoints(Upstream upstream)
         var recordWriter = new RecordText(
             codecs, await upstream.GetSchemasAsync(http), KeyParameter.GetKeyFormat(request), valueFormat);
         var page = await ReadPageAsync(request, await KeyParameter.ReadAsync(request, codecs));
-        SetEntityTag(http.Response, page.Tag);
+        SetEntityTag(http.Response, page.Tag, withLog);
         http.Response.Headers.CacheControl = "no-cache";
         if (expectedVersion is { } expected && !expected.Matches(page.Tag))
         {
+            var actual = expected.HasLog ? page.Tag : new KeyTag(page.Version);
             await RespondConflictAsync(
-                request, $"The key has version {page.Tag}, and If-Match names {expected}.", page.Version);
+                request, $"The key has version {actual}, and If-Match names {expected}.", page.Version);
         }
         else if (Preconditions.IsUnchanged(http.Request, page.Tag))
         {
@@ -99,7 +109,8 @@ internal sealed class KeyEndpoints(Upstream upstream)
 
     private async Task AppendKeyRecordsAsync(ClusterRequest request)
     {
-        ReadRequest.RejectUnknownParameters(request, KeyParameter.Parameters);
+        ReadRequest.RejectUnknownParameters(request, CommonParameters);
+        var withLog = request.GetQueryFlag(WithLog);
         var expectedVersion = Preconditions.GetExpectedVersion(request.Http.Request);
         var id = Preconditions.GetAppendId(request.Http.Request);
         var codecs = await upstream.GetCodecsAsync(request.Http);
@@ -109,12 +120,12 @@ internal sealed class KeyEndpoints(Upstream upstream)
         {
             var tag = await request.Client.Keys.AppendTaggedAsync(
                 request.Topic, key, expectedVersion, records, appendId: id, cancellation: request.Cancellation);
-            SetEntityTag(request.Http.Response, tag);
+            SetEntityTag(request.Http.Response, tag, withLog);
             await request.RespondAsync(new KeyVersionData(tag.Version), V3Json.Relaxed.KeyVersionData);
         }
         catch (VersionConflictException e)
         {
-            SetEntityTag(request.Http.Response, e.ActualTag);
+            SetEntityTag(request.Http.Response, e.ActualTag, withLog);
             await RespondConflictAsync(request, e.Message, e.ActualVersion);
         }
         catch (AppendIdConflictException e)
@@ -123,12 +134,9 @@ internal sealed class KeyEndpoints(Upstream upstream)
         }
     }
 
-    private void SetEntityTag(HttpResponse response, KeyTag tag)
-    {
-        // During an upgrade, a load balancer may send the tag back to any node.
-        var acceptedTag = upstream.Options.HasNodesWithoutLogTags() ? new KeyTag(tag.Version) : tag;
-        response.Headers.ETag = Preconditions.FormatEntityTag(acceptedTag);
-    }
+    /// <summary>By default, the tag is a number in quotes, with which programs may calculate.</summary>
+    private static void SetEntityTag(HttpResponse response, KeyTag tag, bool withLog) =>
+        response.Headers.ETag = Preconditions.FormatEntityTag(withLog ? tag : new KeyTag(tag.Version));
 
     private static Task<KeyPage<byte[], byte[]>> ReadPageAsync(ClusterRequest request, byte[] key)
     {

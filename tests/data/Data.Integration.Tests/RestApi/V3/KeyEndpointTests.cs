@@ -44,7 +44,7 @@ public sealed class KeyEndpointTests(MilenaFixture milena) : IClassFixture<Milen
         {
             var conflict = await PostAsync("key=a", RecordJson, stale);
             conflict.Body.AssertError(412);
-            Assert.Equal(("\"2\"", 2), (StatusOf(conflict).Tag, (long)conflict.Body.Json["version"]!));
+            Assert.Equal(("\"2\"", 2), (conflict.Tag, (long)conflict.Body.Json["version"]!));
         }
 
         Assert.Null(Assert.Single((await GetAsync("key=a&from=latest")).Body.Json["records"]!.AsArray())!["value"]);
@@ -56,23 +56,32 @@ public sealed class KeyEndpointTests(MilenaFixture milena) : IClassFixture<Milen
     }
 
     [Fact]
-    public async Task An_ETag_does_not_match_the_same_version_of_a_recreated_topic()
+    public async Task An_ETag_with_its_log_does_not_match_the_same_version_of_a_recreated_topic()
     {
-        var old = (await PostAsync("key=a", RecordJson)).Tag!;
-        Assert.Equal(304, (await GetAsync("key=a", ("If-None-Match", old))).Body.Status);
+        const string WithLog = "key=a&with_log=true";
+        var old = (await PostAsync(WithLog, RecordJson)).Tag!;
+        Assert.Equal((304, old), StatusOf(await GetAsync(WithLog, ("If-None-Match", old))));
         await Client.Admin.DeleteTopicAsync(_topic);
         await CreateTopicAsync();
-        var current = await PostAsync("key=a", RecordJson);
-        Assert.Equal((200, "\"0\""), StatusOf(current));
+        var current = (await PostAsync(WithLog, RecordJson)).Tag!;
+        Assert.All([old, current], tag => Assert.StartsWith("\"0@", tag, StringComparison.Ordinal));
 
-        var conflict = await PostAsync("key=a", RecordJson, ("If-Match", old));
+        var conflict = await PostAsync(WithLog, RecordJson, ("If-Match", old));
 
         Assert.Contains("created again", conflict.Body.AssertError(412), StringComparison.Ordinal);
-        Assert.Equal(current.Tag, conflict.Tag);
-        Assert.Equal(412, (await GetAsync("key=a", ("If-Match", old))).Body.Status);
-        Assert.Equal(200, (await GetAsync("key=a", ("If-None-Match", old))).Body.Status);
-        Assert.Equal(current.Tag, (await GetAsync("key=a", ("If-Match", current.Tag!))).Tag);
-        Assert.Equal((200, "\"1\""), StatusOf(await PostAsync("key=a", RecordJson, ("If-Match", current.Tag!))));
+        Assert.Equal(current, conflict.Tag);
+        Assert.Equal(412, (await GetAsync(WithLog, ("If-Match", old))).Body.Status);
+        Assert.Equal(200, (await GetAsync(WithLog, ("If-None-Match", old))).Body.Status);
+        Assert.Equal((200, current), StatusOf(await GetAsync(WithLog, ("If-Match", current))));
+        Assert.Equal((200, "\"1\""), StatusOf(await PostAsync("key=a", RecordJson, ("If-Match", current))));
+    }
+
+    [Fact]
+    public async Task An_invalid_with_log_appends_nothing()
+    {
+        Assert.Equal(400, (await PostAsync("key=a&with_log=maybe", RecordJson)).Body.Status);
+
+        Assert.Equal((200, "\"-1\""), StatusOf(await GetAsync("key=a&with_log=true")));
     }
 
     [Fact]
@@ -232,9 +241,7 @@ public sealed class KeyEndpointTests(MilenaFixture milena) : IClassFixture<Milen
         Assert.Contains(KeyIndexes.Setting, unindexedTopicResponse.AssertError(40002));
     }
 
-    /// <returns>The status, and the ETag without its log version.</returns>
-    private static (int Status, string? Tag) StatusOf(Tagged response) =>
-        (response.Body.Status, response.Tag?.Split('@') is [var version, _] ? $"{version}\"" : response.Tag);
+    private static (int Status, string? Tag) StatusOf(Tagged response) => (response.Body.Status, response.Tag);
 
     private async Task CreateTopicAsync()
     {
