@@ -16,15 +16,14 @@ internal sealed class ParkedAppends
         return appending;
     }
 
-    /// <summary>Ends when the present appends for the partitions below the count have succeeded or failed.</summary>
-    public Task WhenEndedBelow(int partitionCount)
+    /// <summary>Whether an append still waits for one of the partitions below the count.</summary>
+    public bool HasPendingBelow(int partitionCount)
     {
         if (_lastByPartition.Count == 0)
         {
-            return Task.CompletedTask;
+            return false;
         }
 
-        List<Task> pending = [];
         foreach (var (partition, last) in _lastByPartition)
         {
             if (last.IsCompleted)
@@ -33,10 +32,25 @@ internal sealed class ParkedAppends
             }
             else if (partition < partitionCount)
             {
-                pending.Add(last);
+                return true;
             }
         }
 
-        return Task.WhenAll(pending);
+        return false;
     }
+
+    /// <summary>Ends when the present appends for the partitions below the count have succeeded or failed.</summary>
+    public Task WhenEndedBelow(int partitionCount)
+    {
+        if (!HasPendingBelow(partitionCount))
+        {
+            return Task.CompletedTask;
+        }
+
+        return WhenAllBelow(partitionCount);
+    }
+
+    // A method of its own, because the closure would otherwise be allocated for each record.
+    private Task WhenAllBelow(int partitionCount) =>
+        Task.WhenAll(_lastByPartition.Where(last => last.Key < partitionCount).Select(last => last.Value));
 }

@@ -53,8 +53,8 @@ internal sealed class TopicAccumulator(
             }
 
             var isPartitionUnknown = record.Partition is { } partition && partition >= view.Partitions.Length;
-            var mayOvertake = !_parked.WhenEndedBelow(view.Partitions.Length).IsCompleted;
-            if (isPartitionUnknown || mayOvertake || !memory.TryTake(record.Bytes))
+            var couldOvertake = _parked.HasPendingBelow(view.Partitions.Length);
+            if (isPartitionUnknown || couldOvertake || !memory.TryTake(record.Bytes))
             {
                 appended = default;
                 return false;
@@ -181,12 +181,7 @@ internal sealed class TopicAccumulator(
             try
             {
                 cancellation.ThrowIfCancellationRequested();
-                var view = await cluster.GetTopicAsync(topic, cancellation, calledAt).ConfigureAwait(false);
-                if (partition >= view.Partitions.Length)
-                {
-                    view = await WaitForPartitionAsync(view, partition, calledAt, cancellation).ConfigureAwait(false);
-                }
-
+                var view = await WaitForPartitionAsync(partition, calledAt, cancellation).ConfigureAwait(false);
                 return await AppendWithMemoryAsync(record, view, cancellation).ConfigureAwait(false);
             }
             catch (Exception e)
@@ -223,13 +218,20 @@ internal sealed class TopicAccumulator(
     /// <exception cref="ClientException">
     /// The partition is still unknown after the timeout, or the metadata cannot be refreshed.
     /// </exception>
-    private async Task<TopicView> WaitForPartitionAsync(
-        TopicView view, int partition, long calledAt, CancellationToken cancellation)
+    private async Task<TopicView> WaitForPartitionAsync(int partition, long calledAt, CancellationToken cancellation)
     {
+        // Read this before the view, which would otherwise lack a refresh that ends in between for another partition.
+        var isRefreshedSinceCall = Volatile.Read(ref _refreshedAt) > calledAt;
+        var view = await cluster.GetTopicAsync(topic, cancellation, calledAt).ConfigureAwait(false);
+        if (partition < view.Partitions.Length)
+        {
+            return view;
+        }
+
         var time = cluster.Options.Time;
         bool IsOverdue() =>
             time.GetElapsedTime(calledAt) >= (options.UnknownPartitionTimeout ?? cluster.Options.CallTimeout);
-        if (_refreshedAt > calledAt && IsOverdue())
+        if (isRefreshedSinceCall && IsOverdue())
         {
             // Another refresh is unnecessary: an earlier record has triggered one since this record was submitted.
             throw CreateUnknownPartitionError(view, partition);
@@ -241,7 +243,7 @@ internal sealed class TopicAccumulator(
             {
                 var startedAt = time.GetTimestamp();
                 await cluster.RefreshAsync(cancellation).ConfigureAwait(false);
-                _refreshedAt = startedAt;
+                Volatile.Write(ref _refreshedAt, startedAt);
                 view = await cluster.GetTopicAsync(topic, cancellation, calledAt).ConfigureAwait(false);
             }
             catch (ClientException e) when (e.IsRetriable && !IsOverdue())
