@@ -284,7 +284,8 @@ internal sealed class ConsumerSession<TKey, TValue> : ILeaseCommitter, IDrainabl
         if (_settings.IsTransactional
             && _consumer.FindStartCommit(lease.Partition) is { Metadata: SplitRecord.CommitMetadata } start)
         {
-            lease.SplitRecord ??= new SplitRecord(start.Offset, _settings.Options.MaxPollInterval);
+            // The wait is short, because it also delays the program once it is corrected.
+            lease.SplitRecord ??= new SplitRecord(start.Offset, _settings.ExplicitRevokeTimeout ?? MaxIdleWait);
         }
     }
 

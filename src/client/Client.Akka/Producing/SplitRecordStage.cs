@@ -10,14 +10,15 @@ namespace Milena.Client.Akka;
 /// Such a stream fails at that record after each restart, until its program is stopped. A commit of the first message
 /// would each time write it again, and a stop before the second message would lose that.
 /// </remarks>
-internal sealed class SplitRecordStage<TKey, TValue>
-    : GraphStage<FlowShape<ProducerMessage<TKey, TValue, PartitionOffset>, ProducerMessage<TKey, TValue, PartitionOffset>>>
+internal sealed class SplitRecordStage<TKey, TValue> : GraphStage<
+    FlowShape<ProducerMessage<TKey, TValue, PartitionOffset>, ProducerMessage<TKey, TValue, PartitionOffset>>>
 {
     private readonly Inlet<ProducerMessage<TKey, TValue, PartitionOffset>> _in = new("SplitRecord.in");
     private readonly Outlet<ProducerMessage<TKey, TValue, PartitionOffset>> _out = new("SplitRecord.out");
 
-    public override FlowShape<ProducerMessage<TKey, TValue, PartitionOffset>, ProducerMessage<TKey, TValue, PartitionOffset>>
-        Shape => new(_in, _out);
+    public override FlowShape<
+        ProducerMessage<TKey, TValue, PartitionOffset>, ProducerMessage<TKey, TValue, PartitionOffset>> Shape =>
+        new(_in, _out);
 
     protected override GraphStageLogic CreateLogic(Attributes inheritedAttributes) => new Logic(this);
 
@@ -45,7 +46,7 @@ internal sealed class SplitRecordStage<TKey, TValue>
         {
             var message = Grab(_stage._in);
             var input = message.PassThrough;
-            if (input.Lease.SplitRecord is not { } split || split.Offset != input.Offset)
+            if (input.Lease.SplitRecord is not { IsReleased: false } split || split.Offset != input.Offset)
             {
                 ReleaseMessage(input.Lease);
                 _ready.Enqueue(message);
@@ -75,6 +76,8 @@ internal sealed class SplitRecordStage<TKey, TValue>
         {
             if (_held.Remove(lease, out var message))
             {
+                // A second message must now reach the writer at once, which moves the group back.
+                lease.SplitRecord!.IsReleased = true;
                 CancelTimer(lease);
                 _ready.Enqueue(message);
             }

@@ -239,15 +239,7 @@ public sealed class TransactionalStreamTests(NodeFixture node) : StreamTest(node
     [InlineData("splits")]
     public async Task A_record_that_once_had_two_messages_is_not_committed_with_its_first(string ending)
     {
-        await FillAsync(_name, partitions: 2, count: 0);
-        await SendAsync(_name, partition: 0, from: 0, count: 1);
-        var source = MilenaConsumer.TransactionalSource(CreateConsumerSettings(_name), Subscriptions.Topics(_name));
-        var sink = MilenaProducer.TransactionalSink(new ProducerSettings<string, int>(Client) { Parallelism = 1 });
-        var failing = source.SelectMany(message => new[] { Copy(message), Copy(message) })
-            .ToMaterialized(sink, DrainingControl.Create)
-            .Run(Materializer);
-        await Assert.ThrowsAsync<InvalidOperationException>(() => failing.StreamCompletion.WaitAsync(Deadline));
-        await failing.Control.IsShutdown.WaitAsync(Deadline);
+        var source = await MarkFirstRecordAsSplitAsync(maxWait: TimeSpan.FromHours(1));
 
         // The commit of partition 1 shows that the sink has had the earlier message of partition 0.
         var read = CreateSignal();
@@ -282,6 +274,18 @@ public sealed class TransactionalStreamTests(NodeFixture node) : StreamTest(node
                 Assert.Equal([0], (await ReadCommittedOutputAsync())["0"]);
                 break;
         }
+    }
+
+    [Fact]
+    public async Task A_corrected_stream_commits_a_record_that_once_had_two_messages_while_its_partition_is_idle()
+    {
+        var source = await MarkFirstRecordAsSplitAsync(maxWait: TimeSpan.FromMilliseconds(20));
+
+        var corrected = Run(source);
+
+        await WhenCopiedAsync(1, corrected);
+        await corrected.DrainAndShutdownAsync().WaitAsync(Deadline);
+        Assert.Equal(1, await WhenCommittedAsync(_name, atLeast: 1));
     }
 
     [Fact]
@@ -320,6 +324,23 @@ public sealed class TransactionalStreamTests(NodeFixture node) : StreamTest(node
         Assert.Throws<ArgumentException>(
             () => MilenaProducer.TransactionalSink(
                 new ProducerSettings<string, int>(Client) { Producer = Client.Producer }));
+    }
+
+    /// <summary>Fails a stream by two messages for the only record, and returns the source for its restart.</summary>
+    private async Task<Source<TransactionalMessage<string, int>, IConsumerControl>> MarkFirstRecordAsSplitAsync(
+        TimeSpan maxWait)
+    {
+        await FillAsync(_name, partitions: 2, count: 0);
+        await SendAsync(_name, partition: 0, from: 0, count: 1);
+        var settings = CreateConsumerSettings(_name) with { RevokeTimeout = maxWait };
+        var source = MilenaConsumer.TransactionalSource(settings, Subscriptions.Topics(_name));
+        var sink = MilenaProducer.TransactionalSink(new ProducerSettings<string, int>(Client) { Parallelism = 1 });
+        var failing = source.SelectMany(message => new[] { Copy(message), Copy(message) })
+            .ToMaterialized(sink, DrainingControl.Create)
+            .Run(Materializer);
+        await Assert.ThrowsAsync<InvalidOperationException>(() => failing.StreamCompletion.WaitAsync(Deadline));
+        await failing.Control.IsShutdown.WaitAsync(Deadline);
+        return source;
     }
 
     private static TaskCompletionSource CreateSignal() => new(TaskCreationOptions.RunContinuationsAsynchronously);
