@@ -41,20 +41,28 @@ internal sealed class Filter<TKey, TValue>(Func<TKey, TValue, bool> predicate, b
 /// <summary>A step whose function makes new values of a record's value.</summary>
 internal abstract class Mapper<TKey, TValue, TNewKey, TNewValue> : Operator<TKey, TValue, TNewKey, TNewValue>
 {
+    private bool _hasWarned;
+
     /// <summary>Warns if the function has made a value of a null that it could not tell from 0.</summary>
     protected void ForwardResult(in Record<TKey, TValue> input, in Record<TNewKey, TNewValue> result)
     {
-        if (!input.HasValue && input.Value is not null && result.HasValue)
+        // Reference types and nullable types show the function a null, so they need no warning.
+        if (default(TValue) is not null && !input.HasValue && result.HasValue && !_hasWarned)
         {
-            TaskContext.Current?.Warnings?.RaiseWarning(
-                WarningKind.MappedNull,
-                Name,
-                $"The step '{Name}' has made a value of a null, such as a table's deletion, which it got as "
-                    + $"default({typeof(TValue).Name}). Filter such records out, return null for them, or use a "
-                    + "nullable type.");
+            WarnOfMappedNull();
         }
 
         Forward(result);
+    }
+
+    private void WarnOfMappedNull()
+    {
+        _hasWarned = true;
+        TaskContext.Current?.Warnings?.RaiseWarning(
+            WarningKind.MappedNull,
+            Name,
+            $"The step '{Name}' has made a value of a null, such as a table's deletion, which it got as "
+                + $"default({typeof(TValue).Name}). Use a nullable type, or a processor that checks HasValue.");
     }
 }
 
@@ -78,7 +86,7 @@ internal sealed class Map<TKey, TValue, TNewKey, TNewValue>(Func<TKey, TValue, (
     public override void Receive(in Record<TKey, TValue> record)
     {
         var (key, value) = map(record.Key, record.Value);
-        ForwardResult(record, record.WithKey(key).WithValue(value));
+        ForwardResult(record, new(Maybe.Of(key), Maybe.Of(value), record.TimestampMs, record.Headers));
     }
 }
 
@@ -90,7 +98,7 @@ internal sealed class FlatMap<TKey, TValue, TNewKey, TNewValue>(
     {
         foreach (var (key, value) in map(record.Key, record.Value))
         {
-            ForwardResult(record, record.WithKey(key).WithValue(value));
+            ForwardResult(record, new(Maybe.Of(key), Maybe.Of(value), record.TimestampMs, record.Headers));
         }
     }
 }
