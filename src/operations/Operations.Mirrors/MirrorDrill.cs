@@ -172,7 +172,10 @@ public sealed record MirrorDrill(
         Dictionary<TopicPartition, PartitionBounds> bounds)
     {
         var (kind, name) = ClassifyGroup(group, isConnector);
-        var read = group.Offsets.Keys.ToLookup(partition => partition.Topic);
+
+        // A commit without an offset only stores metadata, such as the marks of dead letters.
+        var read = group.Offsets.Where(commit => commit.Value.Offset >= 0)
+            .ToLookup(commit => commit.Key.Topic, commit => commit.Key);
         foreach (var topic in topics.Where(topic => read.Contains(topic.Name)))
         {
             foreach (var partition in read[topic.Name].Concat(OffsetCut.FindUnread(topic, group, isForced: true)))
