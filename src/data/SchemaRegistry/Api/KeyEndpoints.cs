@@ -19,6 +19,9 @@ internal sealed class KeyEndpoints(KeyLog log, RegistryOptions options, ILogger 
     /// <summary>How long serializers keep a key by default.</summary>
     private const long KeyMaxAgeMs = TimeSpan.MillisecondsPerMinute;
 
+    /// <summary>Twice the time for which serializers use <see cref="Kek.EarlyErasures"/> without asking.</summary>
+    private static readonly TimeSpan EarlyErasureDelay = TimeSpan.FromSeconds(1);
+
     private static long NowMs => TimeProvider.System.GetUtcNow().ToUnixTimeMilliseconds();
 
     public void Map(RegistryRoutes routes)
@@ -93,6 +96,11 @@ internal sealed class KeyEndpoints(KeyLog log, RegistryOptions options, ILogger 
         }
 
         var kek = KeyChanges.FindKek(state, GetKekName(context), context.GetQueryFlag("deleted"));
+        if (!context.GetQueryFlag("erasures"))
+        {
+            kek = kek with { EarlyErasures = null };
+        }
+
         if (context.GetQueryFlag("expand"))
         {
             kek = kek with { Fork = await log.FindNewestForkAsync(context.RequestAborted) };
@@ -112,7 +120,7 @@ internal sealed class KeyEndpoints(KeyLog log, RegistryOptions options, ILogger 
         }
 
         var kek = await log.WriteAsync(state => decide(state, request), context.RequestAborted);
-        await context.WriteJsonAsync(kek, RegistryJson.Relaxed.Kek);
+        await context.WriteJsonAsync(kek with { EarlyErasures = null }, RegistryJson.Relaxed.Kek);
     }
 
     private async Task ChangeKekAsync(HttpContext context, KeyAction action)
@@ -260,6 +268,7 @@ internal sealed class KeyEndpoints(KeyLog log, RegistryOptions options, ILogger 
     private async Task ChangeDeksAsync(HttpContext context, KeyAction action)
     {
         var path = AuthorizeDekPath(context, Operation.Delete);
+        var erasesOwner = action == KeyAction.DeleteForGood && Dek.RemoveOwner(path.Subject) != path.Subject;
 
         // WriteAsync may run the callback more than once. The flag tells later runs that they are retries.
         var isRepeated = false;
@@ -272,7 +281,14 @@ internal sealed class KeyEndpoints(KeyLog log, RegistryOptions options, ILogger 
                 mayBeCached |= deks.Any(dek => NowMs - dek.DeletedAtMs < KeyMaxAgeMs);
                 isRepeated = true;
                 var erasures = action == KeyAction.DeleteForGood ? deks.Select(KeyState.ToErasureRecord) : [];
-                return decision with { Records = [.. erasures, .. decision.Records] };
+                var records = erasures.Concat(decision.Records);
+                if (erasesOwner && mayBeCached)
+                {
+                    // This record is the last, so that a writer which sees it cannot fetch the old key again.
+                    records = records.Append(KeyChanges.CountEarlyErasure(state.Keks[path.Kek]));
+                }
+
+                return decision with { Records = [.. records] };
             },
             context.RequestAborted,
             needsWrittenState: true);
@@ -280,6 +296,12 @@ internal sealed class KeyEndpoints(KeyLog log, RegistryOptions options, ILogger 
         if (action == KeyAction.DeleteForGood && mayBeCached)
         {
             ChangeLog.DekDeletedEarly(logger, path.Subject);
+        }
+
+        if (erasesOwner && mayBeCached)
+        {
+            // The owner may return as soon as the caller has the response.
+            await Task.Delay(EarlyErasureDelay, context.RequestAborted);
         }
 
         context.Response.StatusCode = StatusCodes.Status204NoContent;

@@ -94,7 +94,15 @@ internal static class KeyChanges
         }
 
         RequireUnshared(request);
-        var kek = request with { Shared = false, Ts = nowMs, Deleted = request.Deleted == true, Fork = null };
+        var kek = request with
+        {
+            Shared = false,
+            Ts = nowMs,
+            Deleted = request.Deleted == true,
+            Fork = null,
+            EarlyErasures = null,
+        };
+
         // A copy from another registry reports a deletion or restore by creating the same key again with the Deleted
         // flag changed. Any other duplicate is an error.
         if (state.Keks.GetValueOrDefault(name) is { } existing)
@@ -205,6 +213,10 @@ internal static class KeyChanges
 
         return new(deks.Count, [.. deks.Select(dek => new KeyValuePair<RecordKey, byte[]?>(dek.Key, null))]);
     }
+
+    /// <summary>Returns the record that makes writers fetch the keys of their owners again.</summary>
+    public static KeyValuePair<RecordKey, byte[]?> CountEarlyErasure(Kek kek) =>
+        KeyState.ToRecord(kek with { EarlyErasures = (kek.EarlyErasures ?? 0) + 1 });
 
     private static bool IsValidKekName(string name)
     {

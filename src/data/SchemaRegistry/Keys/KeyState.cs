@@ -18,6 +18,12 @@ internal sealed record Kek(
     /// <summary>The id of the newest fork of the keys' topic. Only responses to mirrors have it.</summary>
     public long? Fork { get; init; }
 
+    /// <summary>
+    /// How often an owner's key was deleted permanently while writers could have it cached. Writers watch the number,
+    /// and only responses that they ask for have it.
+    /// </summary>
+    public long? EarlyErasures { get; init; }
+
     [JsonIgnore]
     public RecordKey Key => new(RecordKey.Kek, Name);
 }

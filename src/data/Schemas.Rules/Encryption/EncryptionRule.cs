@@ -251,6 +251,7 @@ internal sealed class EncryptionRule
         }
         catch (CryptographicException e)
         {
+            keys.ReportMismatch(name);
             throw new FormatException(
                 "The data cannot be decrypted: it was changed, or encrypted with another key.", e);
         }

@@ -25,4 +25,7 @@ internal interface IDataKeys
 {
     /// <exception cref="FormatException">The key does not exist, or cannot be used.</exception>
     DataKey Find(KeyName name);
+
+    /// <summary>Says that the key does not decrypt a record, so it may be out of date.</summary>
+    void ReportMismatch(KeyName name);
 }

@@ -17,6 +17,13 @@ internal sealed class KeyCache(KeyRegistry registry, SchemaRegistryOptions optio
     /// <summary>How long a key stays usable after its maximum age, for records that were just prepared.</summary>
     private static readonly TimeSpan GracePeriod = TimeSpan.FromMinutes(5);
 
+    /// <summary>The registry delays its response to an early deletion by twice this time.</summary>
+    private static readonly TimeSpan ErasureCheckInterval = TimeSpan.FromMilliseconds(500);
+
+    /// <summary>By KEK. One request thus covers all owners, and a registry that is down stops no writer.</summary>
+    private readonly SharedResults<string, long> _earlyErasures =
+        new(options.Time, revalidateAfter: ErasureCheckInterval);
+
     private readonly ConcurrentDictionary<(string Subject, KeyName Name), Entry> _entries = new();
     private readonly ConcurrentDictionary<(string Subject, KeyName Name), Lazy<Task>> _pendingFetches = new();
     private long _lastEvictionTimestamp = options.Time.GetTimestamp();
@@ -62,7 +69,23 @@ internal sealed class KeyCache(KeyRegistry registry, SchemaRegistryOptions optio
 
             await StartOrJoinFetchAsync(subject, missing, cancellation).ConfigureAwait(false);
         }
+
+        foreach (var name in probe.OwnerKeysToWrite)
+        {
+            var erasures = await CountEarlyErasuresAsync(name, cancellation).ConfigureAwait(false);
+            if (_entries.GetValueOrDefault((subject, name))?.EarlyErasures != erasures)
+            {
+                await StartOrJoinFetchAsync(subject, name, cancellation).ConfigureAwait(false);
+            }
+        }
     }
+
+    private static bool IsOwnerKeyToWrite(KeyName name) => name is { Owner: not null, Version: null };
+
+    private ValueTask<long> CountEarlyErasuresAsync(KeyName name, CancellationToken cancellation) =>
+        IsOwnerKeyToWrite(name)
+            ? _earlyErasures.GetAsync(name.Kek, registry.CountEarlyErasuresAsync, cancellation)
+            : ValueTask.FromResult(0L);
 
     /// <summary>
     /// Whether a cached entry can be used without fetching it again. A cached "not found" never can: a writer may
@@ -83,15 +106,17 @@ internal sealed class KeyCache(KeyRegistry registry, SchemaRegistryOptions optio
     private async Task FetchAndCacheKeyAsync(string subject, KeyName name)
     {
         var requestedAt = options.Time.GetTimestamp();
+        var erasures = 0L;
         try
         {
             EvictExpiredKeys(requestedAt);
+            erasures = await CountEarlyErasuresAsync(name, CancellationToken.None).ConfigureAwait(false);
             var key = await registry.FetchAsync(subject, name).ConfigureAwait(false);
-            _entries[(subject, name)] = new Entry(requestedAt, key, Problem: null);
+            _entries[(subject, name)] = new Entry(requestedAt, erasures, key, Problem: null);
         }
         catch (FormatException e)
         {
-            _entries[(subject, name)] = new Entry(requestedAt, Key: null, Problem: e);
+            _entries[(subject, name)] = new Entry(requestedAt, erasures, Key: null, Problem: e);
         }
         finally
         {
@@ -137,7 +162,8 @@ internal sealed class KeyCache(KeyRegistry registry, SchemaRegistryOptions optio
         throw new FormatException($"The registry has no data key of '{keySubject}' under the key '{name.Kek}'.");
     }
 
-    private sealed record Entry(long AskedAt, DataKey? Key, FormatException? Problem)
+    /// <param name="EarlyErasures">The count before the key was fetched. Another one makes the key doubtful.</param>
+    private sealed record Entry(long AskedAt, long EarlyErasures, DataKey? Key, FormatException? Problem)
     {
         public bool IsAbsent => Key is null && Problem is null;
     }
@@ -145,6 +171,11 @@ internal sealed class KeyCache(KeyRegistry registry, SchemaRegistryOptions optio
     private sealed class Prepared(KeyCache cache, string subject) : IDataKeys
     {
         public DataKey Find(KeyName name) => cache.GetCachedKey(subject, name);
+
+        public void ReportMismatch(KeyName name)
+        {
+            // The preparation has already fetched the key again.
+        }
     }
 
     /// <summary>Aborts a run of the rules at the first key that has to be fetched. It reports each key once.</summary>
@@ -152,6 +183,8 @@ internal sealed class KeyCache(KeyRegistry registry, SchemaRegistryOptions optio
     {
         private readonly HashSet<KeyName> _reportedKeys = [];
         private KeyName? _missing;
+
+        public HashSet<KeyName> OwnerKeysToWrite { get; } = [];
 
         public KeyName? FindMissing(Action<IDataKeys> run)
         {
@@ -171,14 +204,35 @@ internal sealed class KeyCache(KeyRegistry registry, SchemaRegistryOptions optio
 
         public DataKey Find(KeyName name)
         {
-            if (cache.IsFresh(subject, name) || _reportedKeys.Contains(name))
+            if (IsOwnerKeyToWrite(name))
             {
-                return cache.GetCachedKey(subject, name);
+                OwnerKeysToWrite.Add(name);
             }
 
-            _reportedKeys.Add(name);
-            _missing = name;
-            throw new OperationCanceledException();
+            if (!cache.IsFresh(subject, name))
+            {
+                AbortUnlessReported(name);
+            }
+
+            return cache.GetCachedKey(subject, name);
+        }
+
+        /// <summary>An owner who was forgotten and has returned has a new key under the same name.</summary>
+        public void ReportMismatch(KeyName name)
+        {
+            if (name.Owner is not null)
+            {
+                AbortUnlessReported(name);
+            }
+        }
+
+        private void AbortUnlessReported(KeyName name)
+        {
+            if (_reportedKeys.Add(name))
+            {
+                _missing = name;
+                throw new OperationCanceledException();
+            }
         }
     }
 }

@@ -55,6 +55,23 @@ internal sealed class KeyRegistry(RegistryConnection connection, SchemaRegistryO
         }
     }
 
+    /// <summary>Asks how many keys of owners were deleted permanently while writers could have them cached.</summary>
+    /// <returns>0 if the registry does not tell. Fetching a key then reports the reason, if there is one.</returns>
+    /// <exception cref="RegistryException">The registry does not respond, or does not accept the login.</exception>
+    public async Task<long> CountEarlyErasuresAsync(string kekName)
+    {
+        try
+        {
+            var path = $"{KeksPath}/{Uri.EscapeDataString(kekName)}?erasures=true";
+            var kek = await FindKeyAsync(path).ConfigureAwait(false);
+            return kek?.EarlyErasures ?? 0;
+        }
+        catch (RegistryException e) when (IsPermanentFailure(e))
+        {
+            return 0;
+        }
+    }
+
     private async Task<KeyBody?> GetOrCreateKekAsync(KeyName name)
     {
         var isWriting = name.Version is null;

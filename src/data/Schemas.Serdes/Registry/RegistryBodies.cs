@@ -39,6 +39,8 @@ internal sealed class KeyBody
 
     public bool? Shared { get; init; }
 
+    public long? EarlyErasures { get; init; }
+
     public string? Subject { get; init; }
 
     public int? Version { get; init; }

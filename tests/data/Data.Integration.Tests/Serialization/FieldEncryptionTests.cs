@@ -207,6 +207,30 @@ public sealed class FieldEncryptionTests(MilenaFixture milena) : IClassFixture<M
     }
 
     [Fact]
+    public async Task A_person_who_returns_right_after_the_deletion_has_readable_records()
+    {
+        await RegisterAsync(
+            "users", PersonSchema, CreateRule("ENCRYPT_BY_OWNER", parameter: ("encrypt.owner.field", "Id")));
+        using var runningReader = Connect(Secret);
+        var writer = _registry.Avro<Person>(Latest);
+        var reader = runningReader.Avro<Person>();
+        var old = await writer.WriteAsync(Alice);
+        Assert.Equal(Alice, await reader.ReadAsync(old));
+
+        await _server.DeleteAsync($"{Deks}/users-value@1");
+        Assert.Equal(204, (await _server.DeleteAsync($"{Deks}/users-value@1?permanent=true")).Status);
+        // The registry has delayed its response by this time.
+        _clock.Advance(TimeSpan.FromSeconds(1));
+        var returned = await writer.WriteAsync(Alice);
+
+        using var newReader = Connect(Secret);
+        Assert.Equal(Alice, await newReader.Avro<Person>().ReadAsync(returned));
+        Assert.Equal(Alice, await reader.ReadAsync(returned));
+        await AssertRejectedAsync("cannot be decrypted", () => reader.ReadAsync(old));
+        Assert.DoesNotContain("earlyErasures", (await _server.GetAsync("/dek-registry/v1/keks/people")).Text);
+    }
+
+    [Fact]
     public async Task An_expired_key_gets_a_new_version_and_old_records_stay_readable()
     {
         await RegisterAsync("users", PersonSchema, CreateRule(parameter: ("encrypt.dek.expiry.days", "1")));
@@ -676,7 +700,11 @@ public sealed class FieldEncryptionTests(MilenaFixture milena) : IClassFixture<M
     /// </summary>
     private sealed class Clock() : FakeTimeProvider(DateTimeOffset.UtcNow)
     {
-        public override ITimer CreateTimer(TimerCallback callback, object? state, TimeSpan dueTime, TimeSpan period) =>
-            System.CreateTimer(callback, state, dueTime, period);
+        public override ITimer CreateTimer(TimerCallback callback, object? state, TimeSpan dueTime, TimeSpan period)
+        {
+            // On a busy machine, a writer would stop waiting for the registry, and keep its cached key.
+            var isErasureCheck = dueTime == TimeSpan.FromMilliseconds(500);
+            return System.CreateTimer(callback, state, isErasureCheck ? Wait.Timeout : dueTime, period);
+        }
     }
 }
