@@ -34,6 +34,7 @@ public sealed class LocalRegistry : ISchemaRegistry, IAsyncDisposable
         Log = new RegistryLog(options, (logs ?? NullLoggerFactory.Instance).CreateLogger("Milena.SchemaRegistry"));
         Keys = new KeyLog(Log, options);
         Compatibility = new Compatibility(Reader);
+        Hazards = new VersionHazards(Reader);
         Registration = new Registration(Reader, Compatibility, ChooseNewId)
         {
             RequiresUsedTags = options.RequiresUsedTags,
@@ -43,6 +44,8 @@ public sealed class LocalRegistry : ISchemaRegistry, IAsyncDisposable
     internal RegistryLog Log { get; }
 
     internal KeyLog Keys { get; }
+
+    internal VersionHazards Hazards { get; }
 
     internal SchemaReader Reader { get; } = new();
 

@@ -35,7 +35,9 @@ public sealed record RegistryOptions
     /// </remarks>
     public bool SearchesContexts { get; init; }
 
-    /// <summary>Whether a new version is refused if no field has a tag of one of its encryption rules.</summary>
+    /// <summary>
+    /// Whether a new version is refused if no field has a tag of one of its encryption rules, or a field has lost one.
+    /// </summary>
     public bool RequiresUsedTags { get; init; }
 
     /// <summary>

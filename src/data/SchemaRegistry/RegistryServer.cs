@@ -38,6 +38,9 @@ public sealed class RegistryServer : IAsyncDisposable
     /// <summary>The registry for use within this process. It lives as long as the server.</summary>
     public ISchemaRegistry Schemas => _registry;
 
+    /// <summary>Lists the subjects whose versions differ in units or encryption, from the state in memory.</summary>
+    public IReadOnlyList<Model.ServiceWarning> ListWarnings() => _registry.Hazards.List(_registry.Log.State);
+
     /// <summary>
     /// Counts the live subjects and distinct live schemas in memory, without catching up with the topic.
     /// </summary>

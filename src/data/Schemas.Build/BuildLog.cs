@@ -10,6 +10,7 @@ internal enum Finding
     WrongSetting = 5,
     NothingCompared = 6,
     ReleasedFileGone = 7,
+    UnitChanged = 8,
 }
 
 /// <summary>Writes errors and warnings in the format that MSBuild and editors recognize.</summary>

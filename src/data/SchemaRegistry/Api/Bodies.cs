@@ -115,7 +115,9 @@ internal sealed record SchemaResponse
 
 /// <param name="Messages">Null unless the client asks for them.</param>
 internal sealed record CompatibilityResponse(
-    [property: JsonPropertyName("is_compatible")] bool IsCompatible, IReadOnlyList<string>? Messages);
+    [property: JsonPropertyName("is_compatible")] bool IsCompatible,
+    IReadOnlyList<string>? Messages,
+    IReadOnlyList<string>? Warnings = null);
 
 internal sealed record ModeBody([property: JsonIgnore(Condition = JsonIgnoreCondition.Never)] string? Mode);
 

@@ -38,11 +38,16 @@ internal sealed class CompatibilityEndpoints(RegistryLog log, Compatibility comp
         var previous = selectVersions(state, subject);
         var isVerbose = context.GetQueryFlag("verbose");
         IReadOnlyList<string> problems;
+        IReadOnlyList<string>? warnings = null;
         try
         {
             var schema = SchemaReader.Parse(
                 state, subject, request.SchemaType, request.Schema ?? "", request.References);
             problems = compatibility.FindProblems(state, subject, schema, request.Metadata, previous);
+            if (context.GetQueryFlag("warnings"))
+            {
+                warnings = [.. compatibility.FindWarnings(state, subject, schema, request.Metadata, previous)];
+            }
         }
         catch (RejectedException e) when (isVerbose && e.ErrorCode == RegistryErrors.InvalidSchemaCode)
         {
@@ -50,7 +55,7 @@ internal sealed class CompatibilityEndpoints(RegistryLog log, Compatibility comp
         }
 
         var messages = isVerbose ? problems : null;
-        var response = new CompatibilityResponse(IsCompatible: problems.Count == 0, messages);
+        var response = new CompatibilityResponse(IsCompatible: problems.Count == 0, messages, warnings);
         await context.WriteJsonAsync(response, RegistryJson.Relaxed.CompatibilityResponse);
     }
 }

@@ -251,18 +251,15 @@ internal sealed class SubjectEndpoints(
 
     private void WarnOfChangedUnits(RegistryState state, SchemaVersion added)
     {
-        const int maxNamedChanges = 10;
         var previous = state.LiveVersionsOf(added.Subject).LastOrDefault(version => version.Version < added.Version);
         if (previous is not { Type: SchemaTypes.Avro })
         {
             return;
         }
 
-        var changes = AvroUnitChanges.FindChanges(reader.TryRead(state, previous), reader.TryRead(state, added));
-        var text = string.Join(", ", changes.Take(maxNamedChanges));
-        if (text.Length > 0)
+        if (AvroUnitChanges.Describe(reader.TryRead(state, previous), reader.TryRead(state, added)) is { } changes)
         {
-            ChangeLog.UnitsChanged(log.Logger, added.Version, added.Subject, text);
+            ChangeLog.UnitsChanged(log.Logger, added.Version, added.Subject, changes);
         }
     }
 }

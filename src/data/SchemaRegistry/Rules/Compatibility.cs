@@ -31,21 +31,9 @@ internal sealed class Compatibility(SchemaReader reader)
             problems.AddRange(TopLevelFields.FindProblems(schema, metadata, newestFirst.FirstOrDefault()));
         }
 
-        if (level != None)
+        foreach (var version in SelectVersionsToCheck(config, metadata, newestFirst))
         {
-            if (config.CompatibilityGroup is { Length: > 0 } group)
-            {
-                newestFirst.RemoveAll(
-                    version => DataContract.FindProperty(version.Metadata, group)
-                        != DataContract.FindProperty(metadata, group));
-            }
-
-            var isTransitive = level.EndsWith(Transitive, StringComparison.Ordinal);
-            var versionsToCheck = isTransitive ? newestFirst : newestFirst.Take(1);
-            foreach (var version in versionsToCheck)
-            {
-                problems.AddRange(CompareWithVersion(state, config, schema, version));
-            }
+            problems.AddRange(CompareWithVersion(state, config, schema, version));
         }
 
         if (problems.Count > 0)
@@ -54,6 +42,38 @@ internal sealed class Compatibility(SchemaReader reader)
         }
 
         return problems;
+    }
+
+    /// <summary>Warns of changed units, which Confluent's rules count as compatible.</summary>
+    /// <inheritdoc cref="FindProblems" path="/param"/>
+    public IEnumerable<string> FindWarnings(
+        RegistryState state,
+        string subject,
+        ParsedSchema schema,
+        JsonElement? metadata,
+        IEnumerable<SchemaVersion> previous) =>
+        SelectVersionsToCheck(Levels.GetEffectiveConfig(state, subject), metadata, previous.Reverse())
+            .Select(old => AvroUnitChanges.CreateWarning(reader.TryRead(state, old), $"version {old.Version}", schema))
+            .OfType<string>()
+            .Take(1);
+
+    /// <summary>Selects the versions with which the level promises compatibility, the newest first.</summary>
+    public static IEnumerable<SchemaVersion> SelectVersionsToCheck(
+        SubjectConfig config, JsonElement? metadata, IEnumerable<SchemaVersion> newestFirst)
+    {
+        var level = config.CompatibilityLevel!;
+        if (level == None)
+        {
+            return [];
+        }
+
+        if (config.CompatibilityGroup is { Length: > 0 } group)
+        {
+            var ownGroup = DataContract.FindProperty(metadata, group);
+            newestFirst = newestFirst.Where(version => DataContract.FindProperty(version.Metadata, group) == ownGroup);
+        }
+
+        return level.EndsWith(Transitive, StringComparison.Ordinal) ? newestFirst : newestFirst.Take(1);
     }
 
     private List<string> CompareWithVersion(

@@ -8,7 +8,7 @@ namespace Milena.SchemaRegistry.Rules;
 /// </summary>
 /// <remarks>
 /// Producers register the schema of their type, which has neither rules nor tags. A request with a <c>ruleSet</c> or an
-/// id of its own comes from an administrator, and is not checked.
+/// id of its own comes from an administrator, and only the strict rules check it.
 /// </remarks>
 internal static class EncryptionGuard
 {
@@ -59,9 +59,13 @@ internal static class EncryptionGuard
         var schema = reader.Read(state, version);
         var rules = SchemaRules.Of(version.Metadata, version.RuleSet);
         var problem = latestRules.FindLostEncryption(latestSchema, rules, schema);
-        if (comparesFields && rules is not null)
+        if (problem is null && comparesFields)
         {
-            problem ??= FindUntaggedField(latestSchema, latestRules, schema, rules);
+            var latestCounts = CountFieldsByName(latestSchema, latestRules, ListEncryptedTags(latestRules));
+            if (FindUntaggedField(latestCounts, schema, rules) is { } field)
+            {
+                problem = $"lacks the tag of the field '{field}'";
+            }
         }
 
         if (problem is null)
@@ -84,25 +88,78 @@ internal static class EncryptionGuard
         }
     }
 
-    /// <returns>A clause that names a field which only the latest version encrypts; null if there is none.</returns>
-    private static string? FindUntaggedField(
-        ParsedSchema latest, SchemaRules latestRules, ParsedSchema schema, SchemaRules rules)
+    /// <summary>
+    /// Checks a request with rules of its own: a field must not lose a tag that these rules still encrypt.
+    /// </summary>
+    /// <exception cref="Http.RejectedException">A field has lost its tag, which is probably misspelled.</exception>
+    public static void RequireTagsKept(
+        SchemaReader reader, RegistryState state, SchemaRequest request, SchemaVersion version, ParsedSchema schema)
     {
-        var encryptsAllFields = rules.Encrypting.Any(rule => rule.Tags.Count == 0);
-        if (encryptsAllFields)
+        var latest = state.LiveVersionsOf(version.Subject).LastOrDefault();
+        if (latest is null || request.RuleSet is null || request.SchemaTagsToRemove is { Count: > 0 })
+        {
+            return;
+        }
+
+        var rules = SchemaRules.Of(version.Metadata, version.RuleSet);
+        var latestRules = SchemaRules.Of(latest.Metadata, latest.RuleSet);
+        var keptTags = ListEncryptedTags(latestRules).Intersect(ListEncryptedTags(rules)).ToList();
+        if (keptTags.Count == 0)
+        {
+            return;
+        }
+
+        var latestCounts = CountFieldsByName(reader.Read(state, latest), latestRules, keptTags);
+        if (FindUntaggedField(latestCounts, schema, rules) is { } field)
+        {
+            throw RegistryErrors.InvalidRules(
+                $"Version {latest.Version} of '{version.Subject}' encrypts data, and this schema lacks the tag of the "
+                + $"field '{field}'. Correct the tag. To stop encrypting the field, register with force=true.");
+        }
+    }
+
+    /// <summary>Finds data that an older version has in clear, and the latest encrypts.</summary>
+    /// <returns>A phrase that names the data; null if there is none, or if a schema cannot be read.</returns>
+    public static string? FindClearData(
+        SchemaReader reader, RegistryState state, SchemaVersion old, SchemaVersion latest)
+    {
+        if (latest.RuleSet is null || SchemaRules.Of(latest.Metadata, latest.RuleSet) is not { Encrypts: true } rules)
+        {
+            return null;
+        }
+
+        var oldRules = SchemaRules.Of(old.Metadata, old.RuleSet);
+        if (EncryptsAllFields(rules) && oldRules is not { Encrypts: true })
+        {
+            return "its records";
+        }
+
+        if (reader.TryRead(state, old) is not { } oldSchema || reader.TryRead(state, latest) is not { } schema)
+        {
+            return null;
+        }
+
+        var counts = CountFieldsByName(schema, rules, ListEncryptedTags(rules));
+        return FindUntaggedField(counts, oldSchema, oldRules) is { } field ? $"the field '{field}'" : null;
+    }
+
+    /// <returns>The name of a field that only the latest version encrypts; null if there is none.</returns>
+    private static string? FindUntaggedField(
+        Dictionary<string, (int Encrypted, int Clear)> latestCounts, ParsedSchema schema, SchemaRules? rules)
+    {
+        if (EncryptsAllFields(rules))
         {
             return null;
         }
 
         // Fields share a name across namespaces, outer messages and alternatives. Adding or removing one changes only
         // one of the two counts, and losing a tag changes both.
-        var latestCounts = CountFieldsByName(latest, latestRules);
-        foreach (var (name, count) in CountFieldsByName(schema, rules))
+        foreach (var (name, count) in CountFieldsByName(schema, rules, ListEncryptedTags(rules)))
         {
             var latestCount = latestCounts.GetValueOrDefault(name);
             if (count.Encrypted < latestCount.Encrypted && count.Clear > latestCount.Clear)
             {
-                return $"lacks the tag of the field '{name}'";
+                return name;
             }
         }
 
@@ -110,13 +167,16 @@ internal static class EncryptionGuard
     }
 
     private static Dictionary<string, (int Encrypted, int Clear)> CountFieldsByName(
-        ParsedSchema schema, SchemaRules rules) =>
+        ParsedSchema schema, SchemaRules? rules, List<string> encryptedTags) =>
         FieldTags.List(schema, rules)
-            .GroupBy(field => field.Name, field => HasEncryptedTag(field, rules))
+            .GroupBy(field => field.Name, field => field.Tags.Any(encryptedTags.Contains))
             .ToDictionary(
                 fields => fields.Key,
                 fields => (fields.Count(isEncrypted => isEncrypted), fields.Count(isEncrypted => !isEncrypted)));
 
-    private static bool HasEncryptedTag(FieldTags field, SchemaRules rules) =>
-        rules.Encrypting.Any(rule => rule.Tags.Any(field.Tags.Contains));
+    private static List<string> ListEncryptedTags(SchemaRules? rules) =>
+        [.. rules?.Encrypting.SelectMany(rule => rule.Tags) ?? []];
+
+    private static bool EncryptsAllFields(SchemaRules? rules) =>
+        rules is not null && rules.Encrypting.Any(rule => rule.Tags.Count == 0);
 }

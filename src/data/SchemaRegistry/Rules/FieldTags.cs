@@ -11,16 +11,16 @@ internal sealed record FieldTags(string Name, IReadOnlyList<string> Tags)
     private const string TagsMember = "confluent:tags";
 
     /// <summary>Leaves out the fields of a JSON Schema whose tags cannot be told from its own text.</summary>
-    public static List<FieldTags> List(ParsedSchema schema, SchemaRules rules) => schema switch
+    public static List<FieldTags> List(ParsedSchema schema, SchemaRules? rules) => schema switch
     {
         AvroSchema avro => ListAvroFields(avro.Type, rules),
         ProtobufSchema protobuf => ListProtobufFields(protobuf, rules),
         // Metadata names a property by its paths in the data, of which one place in the schema may have many.
-        JsonSchema json when rules.Tags.Count == 0 => [.. ListProperties(json.Json, "#")],
+        JsonSchema json when rules is null or { Tags.Count: 0 } => [.. ListProperties(json.Json, "#")],
         _ => [],
     };
 
-    private static List<FieldTags> ListAvroFields(AvroType root, SchemaRules rules) =>
+    private static List<FieldTags> ListAvroFields(AvroType root, SchemaRules? rules) =>
     [
         .. from record in FindReachable([root], type => type.Parts.Concat(type.Fields.Select(field => field.Type)))
         from field in record.Fields
@@ -28,7 +28,7 @@ internal sealed record FieldTags(string Name, IReadOnlyList<string> Tags)
         select Create(record.Name!.Full, field.Name, inline, rules),
     ];
 
-    private static List<FieldTags> ListProtobufFields(ProtobufSchema schema, SchemaRules rules)
+    private static List<FieldTags> ListProtobufFields(ProtobufSchema schema, SchemaRules? rules)
     {
         var roots = schema.MessageNames.Select(schema.Shapes.Find).OfType<ProtoShape>();
         var messages = FindReachable(
@@ -40,10 +40,10 @@ internal sealed record FieldTags(string Name, IReadOnlyList<string> Tags)
         ];
     }
 
-    private static FieldTags Create(string record, string field, IEnumerable<string> inlineTags, SchemaRules rules)
+    private static FieldTags Create(string record, string field, IEnumerable<string> inlineTags, SchemaRules? rules)
     {
         var shortRecord = record[(record.LastIndexOf('.') + 1)..];
-        return new FieldTags($"{shortRecord}.{field}", [.. inlineTags, .. rules.TagsOf($"{record}.{field}")]);
+        return new FieldTags($"{shortRecord}.{field}", [.. inlineTags, .. rules?.TagsOf($"{record}.{field}") ?? []]);
     }
 
     /// <summary>Needs no recursion, because chains of types can be long.</summary>

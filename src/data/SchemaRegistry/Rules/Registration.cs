@@ -98,6 +98,11 @@ internal sealed class Registration(
                 EncryptionGuard.RequireTagsUsed(originalRequest, schema, parsed);
             }
 
+            if (RequiresUsedTags && !force)
+            {
+                EncryptionGuard.RequireTagsKept(reader, state, originalRequest, schema, parsed);
+            }
+
             if (!force)
             {
                 RequireCompatible(state, schema, parsed);

@@ -29,8 +29,13 @@ internal sealed record Level(string Name)
     {
         var direction = Name.Split('_')[0];
         var isTransitive = Name.EndsWith("_TRANSITIVE", StringComparison.Ordinal);
-        var versionsToCheck = isTransitive ? earlier : earlier.Take(1);
+        var versionsToCheck = (isTransitive ? earlier : earlier.Take(1)).ToList();
         var reported = new HashSet<BrokenField>();
+        if (!IsNone)
+        {
+            WarnOfChangedUnits(file, versionsToCheck, log);
+        }
+
         foreach (var version in versionsToCheck)
         {
             if (direction is "BACKWARD" or "FULL")
@@ -59,6 +64,15 @@ internal sealed record Level(string Name)
                     + Fixes.Describe(field.Problem, readerIsOlder);
                 log.Error(Finding.Incompatible, file.Path, message, file.FindLineNumber(field.Place));
             }
+        }
+    }
+
+    private static void WarnOfChangedUnits(SchemaFile file, IEnumerable<EarlierVersion> versions, BuildLog log)
+    {
+        var warnings = versions.Select(old => AvroUnitChanges.CreateWarning(old.Schema, old.Name, file.Schema));
+        if (warnings.OfType<string>().FirstOrDefault() is { } warning)
+        {
+            log.Warning(Finding.UnitChanged, file.Path, warning);
         }
     }
 }

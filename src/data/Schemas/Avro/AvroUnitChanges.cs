@@ -6,10 +6,27 @@ namespace Milena.Schemas;
 /// </summary>
 internal static class AvroUnitChanges
 {
-    private const int MaxComparedPairs = 100_000;
+    /// <summary>The sentence that follows a description of changes.</summary>
+    public const string Consequence = "Readers that use another version than the writer may get wrong values.";
 
-    /// <returns>A phrase for each change; none for other formats.</returns>
-    public static IEnumerable<string> FindChanges(ParsedSchema? older, ParsedSchema? newer)
+    private const int MaxComparedPairs = 100_000;
+    private const int MaxNamedChanges = 10;
+
+    /// <returns>A phrase that lists the first changes; null if there are none, and for other formats.</returns>
+    public static string? Describe(ParsedSchema? older, ParsedSchema? newer)
+    {
+        var changes = FindChanges(older, newer).Take(MaxNamedChanges).ToList();
+        return changes.Count > 0 ? string.Join(", ", changes) : null;
+    }
+
+    /// <param name="olderName">Such as <c>version 2</c>.</param>
+    /// <returns>Two sentences about the newer schema; null if it changes no unit.</returns>
+    public static string? CreateWarning(ParsedSchema? older, string olderName, ParsedSchema newer) =>
+        Describe(older, newer) is { } changes
+            ? $"Since {olderName}, this schema changes {changes}. {Consequence}"
+            : null;
+
+    private static IEnumerable<string> FindChanges(ParsedSchema? older, ParsedSchema? newer)
     {
         if (older is not AvroSchema before || newer is not AvroSchema after)
         {

@@ -198,6 +198,20 @@ public sealed class SchemaBuildTests(MilenaFixture milena) : IClassFixture<Milen
     }
 
     [Fact]
+    public async Task A_changed_unit_gives_a_warning()
+    {
+        const string Millis = """{"name": "at", "type": {"type": "long", "logicalType": "timestamp-millis"}}""";
+        WriteSchemaFile("a.avsc", Record(Millis));
+        Assert.True(await Build(TextWriter.Null).ReleaseAsync());
+        WriteSchemaFile("a.avsc", Record(Millis.Replace("millis", "micros", StringComparison.Ordinal)));
+
+        Assert.StartsWith(
+            "a.avsc(1): warning MILENA008: Since release 1, this schema changes A.at from timestamp-millis to",
+            Assert.Single(await CheckAsync()),
+            StringComparison.Ordinal);
+    }
+
+    [Fact]
     public async Task A_registry_check_uses_the_registry_compatibility_level_and_registers_nothing()
     {
         await _server.RegisterAsync("a-value", Record(IdField, NoteField));

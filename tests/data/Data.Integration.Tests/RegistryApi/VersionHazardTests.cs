@@ -1,0 +1,102 @@
+using System.Text.Json.Nodes;
+using Milena.Testing;
+using static Milena.Data.Integration.Tests.RegistryApi.RegistryInTest;
+
+namespace Milena.Data.Integration.Tests.RegistryApi;
+
+/// <summary>Compatible versions that give wrong values, or leave fields unencrypted.</summary>
+public sealed class VersionHazardTests(MilenaFixture milena) : IClassFixture<MilenaFixture>
+{
+    private const string Users = "/subjects/users-value/versions";
+
+    [Fact]
+    public async Task A_compatibility_check_warns_of_a_changed_scale_on_request()
+    {
+        const string Check = "/compatibility/subjects/sales-value/versions";
+        await using var registry = await StartAsync(milena.Broker);
+        await registry.RegisterAsync("sales-value", CreateSale(scale: 2));
+
+        var response = await registry.PostAsync($"{Check}?warnings=true", Body(CreateSale(scale: 4)));
+
+        Assert.Contains("Sale.price from decimal with scale 2 to decimal with scale 4", response.Text);
+        Assert.Equal("""{"is_compatible":true}""", (await registry.PostAsync(Check, Body(CreateSale(scale: 4)))).Text);
+    }
+
+    [Fact]
+    public async Task The_strict_rules_refuse_a_version_with_its_own_rules_that_loses_one_tag()
+    {
+        await using var registry = await StartAsync(
+            milena.Broker, options: WithoutTimeouts with { RequiresUsedTags = true });
+        Assert.Equal(200, (await registry.PostAsync(Users, CreateUser("PII", "PII", ["PII"]))).Status);
+
+        var refused = await registry.PostAsync(Users, CreateUser("PII", "PIII", ["PII"]));
+
+        Assert.Contains("lacks the tag of the field 'User.phone'", refused.AssertError(42210));
+        Assert.Equal(200, (await registry.PostAsync(Users, CreateUser("PII", "CALL", ["PII", "CALL"]))).Status);
+        Assert.Equal(200, (await registry.PostAsync(Users, CreateUser("PII", "CALL", ["PII"]))).Status);
+        Assert.Equal(200, (await registry.PostAsync(Users, CreateUser("A", "A", ["A"]))).Status);
+        Assert.Equal(200, (await registry.PostAsync($"{Users}?force=true", CreateUser("A", "B", ["A"]))).Status);
+    }
+
+    [Fact]
+    public async Task A_changed_scale_is_a_warning_until_the_older_version_is_deleted()
+    {
+        await using var registry = await StartAsync(milena.Broker);
+        await registry.PutAsync("/config/free-value", new JsonObject { ["compatibility"] = "NONE" });
+        foreach (var subject in new[] { "sales-value", "free-value" })
+        {
+            await registry.RegisterAsync(subject, CreateSale(scale: 2));
+            await registry.RegisterAsync(subject, CreateSale(scale: 4));
+        }
+
+        Assert.StartsWith(
+            "Version 2 of the subject 'sales-value' changes Sale.price", Assert.Single(await ListAsync(registry)));
+        await registry.DeleteAsync("/subjects/sales-value/versions/1");
+        Assert.Empty(await ListAsync(registry));
+    }
+
+    [Fact]
+    public async Task A_version_that_has_an_encrypted_field_in_clear_is_a_warning_until_it_is_deleted()
+    {
+        await using var registry = await StartAsync(milena.Broker);
+        await registry.PostAsync(Users, CreateUser("PII", "CALL", []));
+        await registry.PostAsync(Users, CreateUser("PII", "CALL", ["PII"]));
+        await registry.PostAsync(Users, CreateUser("RENAMED", "CALL", ["RENAMED"]));
+
+        Assert.Equal(
+            "Version 3 of the subject 'users-value' encrypts the field 'User.mail'. "
+                + "Writers that still use version 1 do not.",
+            Assert.Single(await ListAsync(registry)));
+        await registry.DeleteAsync($"{Users}/1");
+        Assert.Empty(await ListAsync(registry));
+    }
+
+    private static async Task<IEnumerable<string>> ListAsync(RegistryInTest registry)
+    {
+        await registry.Local.CatchUpAsync();
+        return registry.Local.Hazards.List(registry.Local.Log.State).Select(warning => warning.Problem);
+    }
+
+    private static string CreateSale(int scale) => $$"""
+        {"type": "record", "name": "Sale", "fields": [
+          {"name": "price", "type": {"type": "bytes", "logicalType": "decimal", "scale": {{scale}}, "precision": 9} }]}
+        """;
+
+    private static JsonObject CreateUser(string mailTag, string phoneTag, string[] encryptedTags)
+    {
+        var body = Body($$"""
+            {"type": "record", "name": "User", "fields": [
+              {"name": "mail", "type": "string", "confluent:tags": ["{{mailTag}}"]},
+              {"name": "phone", "type": "string", "confluent:tags": ["{{phoneTag}}"]}]}
+            """);
+        if (encryptedTags.Length > 0)
+        {
+            body["ruleSet"] = JsonNode.Parse($$"""
+                {"domainRules": [{"name": "hide", "kind": "TRANSFORM", "mode": "WRITEREAD", "type": "ENCRYPT",
+                  "tags": ["{{string.Join("\", \"", encryptedTags)}}"], "params": {"encrypt.kek.name": "people"} }]}
+                """);
+        }
+
+        return body;
+    }
+}
