@@ -31,9 +31,13 @@ public sealed class SchemaCheckCommand : ICommand
         IReadOnlyList<string> problems;
         try
         {
-            var response = JsonNode.Parse(
-                await registry.RequestAsync(
-                    $"compatibility/subjects/{Uri.EscapeDataString(subject)}/versions?verbose=true", file.ToJson()))!;
+            var path = $"compatibility/subjects/{Uri.EscapeDataString(subject)}/versions?verbose=true&warnings=true";
+            var response = JsonNode.Parse(await registry.RequestAsync(path, file.ToJson()))!;
+            foreach (var warning in response["warnings"] as JsonArray ?? [])
+            {
+                await terminal.Errors.WriteLineAsync($"milena: warning: {file.Path}: {warning}");
+            }
+
             if ((bool?)response["is_compatible"] == true)
             {
                 await terminal.Output.WriteLineAsync($"{file.Path}: could be registered under {subject}");

@@ -54,16 +54,21 @@ public sealed class SchemaCompareCommand : ICommand
         List<string> problems = [];
         foreach (var earlierPath in options.Words.Skip(1))
         {
+            var earlier = ParseSchemaFile(earlierPath);
+            if (AvroUnitChanges.CreateWarning(earlier, earlierPath, schema) is { } warning)
+            {
+                await terminal.Errors.WriteLineAsync($"milena: warning: {path}: {warning}");
+            }
+
             if (checksBackward)
             {
-                var messages = schema.FindProblemsReading(ParseSchemaFile(earlierPath));
+                var messages = schema.FindProblemsReading(earlier);
                 problems.AddRange(FormatProblems(messages, readerPath: path, writerPath: earlierPath));
             }
 
             if (checksForward)
             {
-                var messages = ParseSchemaFile(earlierPath)
-                    .FindProblemsReading(schema, new ReadingCheck(ReaderIsOlder: true));
+                var messages = earlier.FindProblemsReading(schema, new ReadingCheck(ReaderIsOlder: true));
                 problems.AddRange(FormatProblems(messages, readerPath: earlierPath, writerPath: path));
             }
         }
