@@ -77,6 +77,11 @@ internal sealed class UserClusterSession : IAsyncDisposable
     public async Task<HealthReport> GetHealthAsync(TimeSpan timeout, CancellationToken cancellation)
     {
         var report = await (Clients.Judge ?? _monitor.GetHealthAsync)(timeout, cancellation);
+        if (Clients is { Judge: not null, User: not null, Rules: { } rules })
+        {
+            report = new AlertVisibility(rules.Authorizer, rules.Requester).Filter(report);
+        }
+
         return Clients.Masks is null ? report : ErrorMasks.HideInAlerts(report);
     }
 
