@@ -74,6 +74,19 @@ public sealed class TestCertificates : IDisposable
         return Write(name, PemOf(certificate));
     }
 
+    /// <summary>A revocation list in PEM.</summary>
+    public string Revoke(params X509Certificate2[] certificates)
+    {
+        var list = new CertificateRevocationListBuilder();
+        foreach (var certificate in certificates)
+        {
+            list.AddEntry(certificate, reason: X509RevocationReason.KeyCompromise);
+        }
+
+        var bytes = list.Build(_authority, crlNumber: 1, Now.AddDays(1), HashAlgorithmName.SHA256);
+        return PemEncoding.WriteString("X509 CRL", bytes);
+    }
+
     public string Write(string name, string text)
     {
         var file = Path.Combine(Folder, name);

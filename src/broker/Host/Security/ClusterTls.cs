@@ -156,7 +156,7 @@ internal sealed class ClusterTls
         var tls = new SslStream(plain, leaveInnerStreamOpen: false, (_, certificate, chain, errors) =>
         {
             var presented = certificate as X509Certificate2;
-            rejection = PeerCertificate.WhyRefused(presented, chain, errors, certificates.Trusted, expectedHost)
+            rejection = certificates.FindPeerProblem(presented, chain, errors, expectedHost)
                 ?? _rule.FindMissingName(presented!);
             return rejection is null;
         });

@@ -118,7 +118,7 @@ public sealed class ServerTls
                 return null;
             }
 
-            return PeerCertificate.WhyRefused(presented, chain, errors, certificates.Trusted, host: null);
+            return certificates.FindPeerProblem(presented, chain, errors, host: null);
         }
     }
 

@@ -13,6 +13,20 @@ public sealed record LoadedCertificates(SslStreamCertificateContext? Identity, X
 {
     /// <summary>All certificates in the key store. A root among them is not sent to peers.</summary>
     public X509Certificate2Collection KeyStoreCertificates { get; init; } = [];
+
+    internal RevokedCertificates Revoked { get; init; } = RevokedCertificates.None;
+
+    /// <summary>As <see cref="PeerCertificate.WhyRefused"/>, with the trust store and its revocation lists.</summary>
+    public string? FindPeerProblem(
+        X509Certificate2? certificate, X509Chain? chain, SslPolicyErrors errors, string? host)
+    {
+        if (chain is not null && Revoked.FindIn(chain) is { } revoked)
+        {
+            return $"the certificate {revoked.Subject} with the serial number {revoked.SerialNumber} is revoked";
+        }
+
+        return PeerCertificate.WhyRefused(certificate, chain, errors, Trusted, host);
+    }
 }
 
 /// <summary>
@@ -141,12 +155,14 @@ public sealed class CertificateStores
 
     private LoadedCertificates LoadCertificates()
     {
-        if (ParseKeyStore() is not { } keyStore)
+        var keyStore = ParseKeyStore();
+        var identity = keyStore is null ? null : LoadIdentity(keyStore);
+        var trustStore = ParseTrustStore();
+        return new LoadedCertificates(identity, trustStore?.Certificates)
         {
-            return new LoadedCertificates(Identity: null, LoadTrusted());
-        }
-
-        return new(LoadIdentity(keyStore), LoadTrusted()) { KeyStoreCertificates = keyStore.Certificates };
+            KeyStoreCertificates = keyStore?.Certificates ?? [],
+            Revoked = trustStore?.Revoked ?? RevokedCertificates.None,
+        };
     }
 
     private SslStreamCertificateContext LoadIdentity(StoreContents contents)
@@ -179,16 +195,16 @@ public sealed class CertificateStores
         return null;
     }
 
-    private X509Certificate2Collection? LoadTrusted()
+    private StoreContents? ParseTrustStore()
     {
         if (_trustStoreBytes is { } file)
         {
-            return ParseStore(_options.TrustStoreFile!, file, _options.TrustStorePassword).Certificates;
+            return ParseStore(_options.TrustStoreFile!, file, _options.TrustStorePassword);
         }
 
         if (_options.TrustedPem is { } pem)
         {
-            return ParseStore("in ssl.truststore.certificates", Encoding.UTF8.GetBytes(pem)).Certificates;
+            return ParseStore("in ssl.truststore.certificates", Encoding.UTF8.GetBytes(pem));
         }
 
         return null;

@@ -32,8 +32,8 @@ public static class ClientTls
                     RemoteCertificateValidationCallback = (_, certificate, chain, errors) =>
                     {
                         var expectedHost = options.CheckHostName ? host : null;
-                        certificateProblem = PeerCertificate.WhyRefused(
-                            certificate as X509Certificate2, chain, errors, certificates.Trusted, expectedHost);
+                        certificateProblem = certificates.FindPeerProblem(
+                            certificate as X509Certificate2, chain, errors, expectedHost);
                         return certificateProblem is null;
                     },
                 },

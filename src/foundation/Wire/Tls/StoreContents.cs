@@ -13,6 +13,9 @@ internal sealed record StoreContents(X509Certificate2? Identity, X509Certificate
     private const int WrongPasswordHResult = unchecked((int)0x80070056);
     private const byte Asn1SequenceTag = 0x30;
 
+    /// <summary>Only PEM has revocation lists.</summary>
+    public RevokedCertificates Revoked { get; init; } = RevokedCertificates.None;
+
     /// <param name="content">A file in JKS, PKCS12 or PEM.</param>
     /// <param name="keyPassword">The password of the private key, if it differs from the store's.</param>
     /// <exception cref="FormatException">
@@ -51,14 +54,15 @@ internal sealed record StoreContents(X509Certificate2? Identity, X509Certificate
             throw new FormatException("it has no certificate in PEM, PKCS12 or JKS");
         }
 
+        var revoked = RevokedCertificates.Read(text);
         if (!text.Contains("PRIVATE KEY-----", StringComparison.Ordinal))
         {
-            return new StoreContents(Identity: null, certificates);
+            return new StoreContents(Identity: null, certificates) { Revoked = revoked };
         }
 
         try
         {
-            return new StoreContents(ReadPemIdentity(text, keyPassword), certificates);
+            return new StoreContents(ReadPemIdentity(text, keyPassword), certificates) { Revoked = revoked };
         }
         catch (Exception e) when (e is CryptographicException or ArgumentException)
         {

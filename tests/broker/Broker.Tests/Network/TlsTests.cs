@@ -91,6 +91,7 @@ public class TlsTests : SocketTest, IDisposable
     [InlineData("future", "is not valid before")]
     [InlineData("foreign", "is not trusted here")]
     [InlineData("forged", "is not")]
+    [InlineData("revoked", "is revoked")]
     [InlineData("unnamed", "no rule in ssl.principal.mapping.rules")]
     public async Task The_reason_for_rejecting_a_client_certificate_is_logged(string kind, string reason)
     {
@@ -102,6 +103,7 @@ public class TlsTests : SocketTest, IDisposable
             "expired" =>
                 _certificates.IssueFile("expired.pem", "CN=alice", DateTimeOffset.UtcNow.AddYears(-1).AddDays(-3)),
             "future" => _certificates.IssueFile("future.pem", "CN=alice", DateTimeOffset.UtcNow.AddDays(3)),
+            "revoked" => Revoke(_certificates.IssueFile("revoked.pem", "CN=alice")),
             "unnamed" => _certificates.IssueFile("unnamed.pem", "O=Acme"),
             _ => other.IssueFile("other.pem", "CN=alice"),
         };
@@ -115,6 +117,32 @@ public class TlsTests : SocketTest, IDisposable
         });
         await server.WaitForConnectionCountAsync(0);
         await _logs.WhenLoggedAsync(reason);
+    }
+
+    [Fact]
+    public async Task A_revocation_list_refuses_only_the_certificates_that_it_names()
+    {
+        Revoke(_certificates.IssueFile("stolen.pem", "CN=alice"));
+        await using var server = await StartAsync(ClientCertificates.Required);
+        Assert.Equal(
+            "User:CN=alice", await PrincipalAsync(server, 1, _certificates.IssueFile("alice.pem", "CN=alice")));
+
+        Revoke(Path.Combine(_certificates.Folder, "server.pem"));
+        var error = await Assert.ThrowsAsync<IOException>(() => server.ConnectAsync(TrustTestAuthority));
+        Assert.Contains("is revoked", error.Message, StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public void A_damaged_revocation_list_is_not_ignored()
+    {
+        var list = _certificates.Revoke();
+        var authority = File.ReadAllText(_certificates.Authority);
+        foreach (var damaged in new[] { list[..^30], PemEncoding.WriteString("X509 CRL", [1, 2, 3]) })
+        {
+            var options = new TlsOptions { TrustedPem = $"{authority}\n{list}\n{damaged}" };
+            var error = Assert.Throws<FormatException>(() => new CertificateStores(options, TimeProvider.System));
+            Assert.Contains("revocation list", error.Message, StringComparison.Ordinal);
+        }
     }
 
     [Fact]
@@ -211,6 +239,15 @@ public class TlsTests : SocketTest, IDisposable
             ProtocolType = "consumer",
             Protocols = [new() { Name = "range", Metadata = metadata }],
         };
+
+    /// <summary>Appends a revocation list to the trust store.</summary>
+    /// <returns>The same file.</returns>
+    private string Revoke(string file)
+    {
+        using var certificate = X509Certificate2.CreateFromPem(File.ReadAllText(file));
+        File.AppendAllText(_certificates.Authority, $"\n{_certificates.Revoke(certificate)}\n");
+        return file;
+    }
 
     private async Task<string> PrincipalAsync(Server server, int id, string? file)
     {

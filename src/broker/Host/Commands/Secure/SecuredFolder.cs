@@ -1,5 +1,6 @@
 using System.Security.Cryptography;
 using System.Security.Cryptography.X509Certificates;
+using System.Text.RegularExpressions;
 using Milena.Host.Configuration;
 using Milena.TextFiles;
 
@@ -10,7 +11,7 @@ namespace Milena.Host.Commands.Secure;
 /// Every failure is a <see cref="StartupException"/> that names the file. A command reads all that it needs before it
 /// writes, so that an invalid file leaves the others unchanged.
 /// </remarks>
-internal sealed class SecuredFolder(string path)
+internal sealed partial class SecuredFolder(string path)
 {
     /// <summary>The trust store of nodes and clients. It has two CAs while one replaces the other.</summary>
     public const string AuthoritiesFile = "ca.pem";
@@ -86,12 +87,14 @@ internal sealed class SecuredFolder(string path)
     }
 
     /// <summary>Replaces a file atomically, because nodes and clients may be reading it.</summary>
+    /// <remarks>Its revocation lists stay.</remarks>
     public Task WriteCertificatesAsync(string name, IEnumerable<X509Certificate2> certificates) =>
         ChangeAsync(async () =>
         {
             var temporary = PathOf($"{name}.new");
             var text = string.Concat(certificates.Select(certificate => certificate.ExportCertificatePem() + "\n"));
-            await File.WriteAllTextAsync(temporary, text);
+            var revocationLists = Has(name) ? ReadPem(name, ExtractRevocationLists) : "";
+            await File.WriteAllTextAsync(temporary, text + revocationLists);
             File.Move(temporary, PathOf(name), overwrite: true);
         });
 
@@ -100,6 +103,12 @@ internal sealed class SecuredFolder(string path)
         File.Delete(PathOf(name));
         return Task.CompletedTask;
     });
+
+    private static string ExtractRevocationLists(string pem) =>
+        string.Concat(RevocationList().Matches(pem).Select(list => list.Value + "\n"));
+
+    [GeneratedRegex("-----BEGIN X509 CRL-----[^-]*-----END X509 CRL-----")]
+    private static partial Regex RevocationList();
 
     private T Read<T>(string name, Func<byte[], T> parse)
     {
