@@ -1,6 +1,7 @@
 using Milena.Metadata.Image;
 using Milena.Metadata.Snapshots;
 using Milena.Protocol;
+using Milena.Security.Authentication;
 
 namespace Milena.Metadata.Controller;
 
@@ -13,7 +14,8 @@ internal static class InitialUsers
     {
         if (context.InitialUser is { } user && image.Access.Users.IsEmpty && MixedVersionGuard.Find(image) is null)
         {
-            return [AccessRecords.Of(user.Name, user.Hash, user.Credential)];
+            var users = new[] { user, user.WithOtherMechanism }.OfType<InitialUser>();
+            return [.. users.Select(first => AccessRecords.Of(first.Name, first.Hash, first.Credential))];
         }
 
         return [];

@@ -9,23 +9,35 @@ public sealed record InitialUser(string Name, ScramHash Hash, ScramCredential Cr
 {
     private const string Example = "SCRAM-SHA-512=[name=admin,password=SECRET]";
 
+    /// <summary>The same user with the credential of another mechanism; null if only one is named.</summary>
+    public InitialUser? WithOtherMechanism { get; init; }
+
     /// <param name="text">
-    /// The mechanism, followed in brackets by <c>name</c>, either <c>password</c> or <c>saltedpassword</c>, and
-    /// optionally <c>salt</c> and <c>iterations</c>. Values may be in double quotes. Salt and salted password are in
-    /// Base64.
+    /// The mechanism, or both with a comma, followed in brackets by <c>name</c>, either <c>password</c> or
+    /// <c>saltedpassword</c>, and optionally <c>salt</c> and <c>iterations</c>. Values may be in double quotes. Salt
+    /// and salted password are in Base64.
     /// </param>
     /// <exception cref="FormatException">
     /// The text is malformed. The message does not quote it, because it contains a password.
     /// </exception>
     public static InitialUser Parse(string text)
     {
-        if (text.Trim().Split('=', 2) is not [var mechanism, ['[', .. var inner, ']']]
-            || ScramHashes.Find(mechanism.Trim()) is not { } hash)
+        if (text.Trim().Split('=', 2) is not [var mechanisms, ['[', .. var inner, ']']])
         {
-            throw new FormatException(
-                $"A first user is written as {Example}, with SCRAM-SHA-256 or SCRAM-SHA-512 in front.");
+            throw CreateSyntaxError();
         }
 
+        var names = mechanisms.Split(',', 2);
+        var other = names.Length > 1 ? ParseForMechanism(names[1], inner) : null;
+        return ParseForMechanism(names[0], inner) with { WithOtherMechanism = other };
+    }
+
+    private static FormatException CreateSyntaxError() =>
+        new($"A first user is written as {Example}, with SCRAM-SHA-256 or SCRAM-SHA-512 in front.");
+
+    private static InitialUser ParseForMechanism(string mechanism, string inner)
+    {
+        var hash = ScramHashes.Find(mechanism.Trim()) ?? throw CreateSyntaxError();
         var values = ParsePairs(inner);
         var iterations = ScramCredential.MinIterations;
         if (values.Remove("iterations", out var iterationsText))

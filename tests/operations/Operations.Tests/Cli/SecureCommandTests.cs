@@ -26,6 +26,10 @@ public sealed class SecureCommandTests : IDisposable
         Assert.Contains(
             "\nmilena.connect.files.strict=true", await ReadAsync("node-1.properties"), StringComparison.Ordinal);
         Assert.Contains(
+            "\nmilena.add-scram=SCRAM-SHA-512,SCRAM-SHA-256=[name=admin,",
+            await ReadAsync("node-1.properties"),
+            StringComparison.Ordinal);
+        Assert.Contains(
             "'node'",
             (await Assert.ThrowsAsync<StartupException>(
                 () => RunAsync(
@@ -134,6 +138,8 @@ public sealed class SecureCommandTests : IDisposable
         using var ofClients = new TestCertificates("CA of the clients");
         await File.AppendAllTextAsync(
             Path.Combine(_folder, "ca.pem"), await File.ReadAllTextAsync(ofClients.Authority));
+        var revocationList = ofClients.Revoke();
+        await File.AppendAllTextAsync(Path.Combine(_folder, "ca.pem"), $"\n{revocationList}");
         File.Delete(Path.Combine(_folder, "ca.key"));
         var command = new SecureChangeAuthorityCommand(TimeProvider.System);
         var folder = new SecuredFolder(_folder);
@@ -141,6 +147,7 @@ public sealed class SecureCommandTests : IDisposable
         await RepeatStepAsync(command, "trust", tooEarly: "issue");
         var authorities = folder.ReadCertificates("ca.pem");
         Assert.Equal(3, authorities.Count);
+        Assert.Contains(revocationList, await ReadAsync("ca.pem"), StringComparison.Ordinal);
         Assert.Equal(authorities[0].Subject, folder.ReadCertificates("node-1.pem")[0].Issuer);
 
         await RepeatStepAsync(command, "issue", tooEarly: "drop");

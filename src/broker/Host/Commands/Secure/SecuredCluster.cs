@@ -63,7 +63,7 @@ internal sealed class SecuredCluster(IReadOnlyList<string> hosts, string admin, 
             # Connectors and SQL work as services of their own, which check the permissions of their users first.
             authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer
             super.users=User:{admin};User:{NodeUser};Service:connect;Service:sql
-            {NodeKeys.AddScram}=SCRAM-SHA-512=[name={admin},password={_adminPassword}]
+            {NodeKeys.AddScram}=SCRAM-SHA-512,SCRAM-SHA-256=[name={admin},password={_adminPassword}]
 
             {NodeKeys.ClusterListen}={GetAddress(index, ClusterPort, ClusterPortStep)}
             {NodeKeys.Join}={ListAddresses(ClusterPort, ClusterPortStep)}
