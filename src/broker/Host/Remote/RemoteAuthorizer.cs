@@ -65,7 +65,10 @@ internal sealed class RemoteAuthorizer(IUserGroups? directory) : IAuthorizer
         }
     }
 
-    private static async Task<string> ReadReportAsync(
+    /// <exception cref="ClientException">
+    /// No broker responds; or, with <see cref="ErrorCode.SecurityDisabled"/>, none has a report.
+    /// </exception>
+    public static async Task<string> ReadReportAsync(
         AdminClient admin, ClusterDescription cluster, CancellationToken cancellation)
     {
         ClientException? failure = null;

@@ -77,6 +77,8 @@ internal sealed partial class RemoteCluster : IClusterAccess, INodeService
 
     public NodeHttp Http => _security.Http;
 
+    public IReadOnlyList<ServiceWarning> Warnings => _security.SharedLogin?.Warnings ?? [];
+
     public bool ReportsForCluster => true;
 
     public bool MayHaveTopic(string name) => true;
@@ -154,12 +156,18 @@ internal sealed partial class RemoteCluster : IClusterAccess, INodeService
     {
         try
         {
+            var needsOperations = Authorizer is not null || _security.SharedLogin is not null;
             var cluster = await _client.Admin.DescribeClusterAsync(
-                includeAuthorizedOperations: Authorizer is not null, cancellation: cancellation);
+                includeAuthorizedOperations: needsOperations, cancellation: cancellation);
             ClusterId = cluster.Id ?? "";
             if (_security.Authorizer is { } authorizer)
             {
                 await authorizer.RefreshAsync(_client.Admin, cluster, cancellation);
+            }
+
+            if (_security.SharedLogin is { } sharedLogin)
+            {
+                await sharedLogin.RefreshAsync(_client.Admin, cluster, cancellation);
             }
 
             await LearnIdentitySlotAsync(cancellation);

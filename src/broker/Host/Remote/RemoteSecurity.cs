@@ -48,11 +48,15 @@ internal sealed partial class RemoteSecurity
         if (Http.HasLogins && Authorizer is null)
         {
             UsersShareRights(log);
+            SharedLogin = new SharedLoginCheck(time);
         }
     }
 
     /// <summary>Null if all users have the permissions of the node's own user.</summary>
     public RemoteAuthorizer? Authorizer { get; }
+
+    /// <summary>Null unless users log in, and then share the permissions of the node's own user.</summary>
+    public SharedLoginCheck? SharedLogin { get; }
 
     public NodeHttp Http { get; }
 

@@ -1,8 +1,13 @@
 using System.Text.Json.Nodes;
 using System.Text.RegularExpressions;
+using Microsoft.Extensions.Logging.Abstractions;
 using Milena.Client;
 using Milena.Commands;
+using Milena.Host;
+using Milena.Host.Configuration;
+using Milena.Node;
 using Milena.Operations.Access;
+using Milena.Operations.Modules.Monitoring;
 using Milena.Support;
 using Milena.Testing;
 
@@ -16,7 +21,7 @@ public sealed class RuledCluster() : MilenaFixture(new TestBrokerOptions
     Settings = new Dictionary<string, string>
     {
         ["listener.security.protocol.map"] = "PLAINTEXT:SASL_PLAINTEXT",
-        ["milena.add-scram"] = "SCRAM-SHA-512=[name=admin,password=secret]",
+        ["milena.add-scram"] = "SCRAM-SHA-512,SCRAM-SHA-256=[name=admin,password=secret]",
         ["milena.audit.topic"] = "audit",
         ["milena.http.authentication"] = "basic",
         ["sasl.mechanism.inter.broker.protocol"] = "SCRAM-SHA-512",
@@ -33,6 +38,36 @@ public sealed partial class AccessExplanationTests(RuledCluster cluster) : IClas
     private AdminClient Admin => cluster.Broker.Client.Admin;
 
     public void Dispose() => File.Delete(_configFile);
+
+    [Fact]
+    public async Task The_first_user_has_a_credential_for_each_named_mechanism() =>
+        Assert.Equal(2, (await Admin.DescribeScramUsersAsync())["admin"].Count);
+
+    [Theory]
+    [InlineData("admin", true)]
+    [InlineData("limited", false)]
+    public async Task A_node_without_a_broker_warns_if_its_users_share_an_administrators_login(string user, bool warns)
+    {
+        await using var client = await NewUserAsync("limited");
+        await File.WriteAllTextAsync(
+            _configFile,
+            $"security.protocol=SASL_PLAINTEXT\nsasl.mechanism=SCRAM-SHA-512\nsasl.username={user}\nsasl.password=secret\n");
+        string[] arguments =
+        [
+            "--roles", "rest", "--rest-listen", "127.0.0.1:0",
+            "--client-config", _configFile,
+            "--bootstrap-server", cluster.Broker.BootstrapServers,
+            "--set", "milena.http.authentication=basic",
+            "--set", "listener.name.http.plain.sasl.jaas.config=PlainLoginModule required user_eve=secret;",
+        ];
+        var configuration = NodeConfiguration.Load(CommandLine.Parse(NodeModules.All, arguments), []);
+        await using var node =
+            await MilenaNode.StartAsync(configuration, NullLoggerFactory.Instance, TimeProvider.System, Wait.Token());
+
+        var health = await node.Context.Get<AlertsService>().GetHealthAsync(Wait.Timeout, Wait.Token());
+
+        Assert.Equal(warns, health.Alerts.Any(alert => alert.Id == "ServiceWarnings shared permissions"));
+    }
 
     [Fact]
     public async Task The_explanation_agrees_with_the_broker_for_random_ACLs()
