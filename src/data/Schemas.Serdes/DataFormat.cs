@@ -64,16 +64,6 @@ internal abstract class DataFormat<T>
         }
     }
 
-    /// <summary>Refuses data of a type with another name, if that cannot give any field of this type a value.</summary>
-    /// <exception cref="FormatException">The data was written as an unrelated type.</exception>
-    public void RequireRelatedType(ParsedSchema writer, IReadOnlyList<int>? messageIndexes)
-    {
-        if (FindUnrelatedType(writer, messageIndexes) is { } name && name != RecordName)
-        {
-            throw new FormatException($"It was written as '{name}', which has none of the fields of '{RecordName}'.");
-        }
-    }
-
     public abstract ValueSchema SchemaOf(T value);
 
     /// <param name="schema">The schema to write with: the type's own or another one.</param>
@@ -83,8 +73,4 @@ internal abstract class DataFormat<T>
     /// <param name="writer">The schema that the data was written with; null if the format does not need it.</param>
     /// <exception cref="InvalidSchemaException">The type does not fit the schema.</exception>
     public abstract DataReader<T> CreateReader(ParsedSchema? writer);
-
-    /// <summary>Runs for each record, so it must be quick.</summary>
-    /// <returns>The name of the writer's type if both have fields and certainly share none; otherwise null.</returns>
-    protected virtual string? FindUnrelatedType(ParsedSchema writer, IReadOnlyList<int>? messageIndexes) => null;
 }

@@ -267,7 +267,11 @@ internal sealed partial class SchemaSerde<T>(ISchemaRegistry registry, DataForma
     private T RunRulesAndRead(
         Source source, ReadOnlySpan<byte> bytes, int start, IReadOnlyList<int>? messageIndexes, in RecordPart part)
     {
-        CheckWrittenType(source, messageIndexes);
+        if (options.CheckRecordName && source.WriterSchema is { } writer)
+        {
+            format.RequireOwnRecordName(writer, messageIndexes);
+        }
+
         if (source.Rules is null)
         {
             return source.Read(bytes[start..]);
@@ -275,24 +279,6 @@ internal sealed partial class SchemaSerde<T>(ISchemaRegistry registry, DataForma
 
         var data = _rules.RunOnRead(source.Rules, bytes.ToArray(), start, messageIndexes, part);
         return source.Read(data.Span);
-    }
-
-    private void CheckWrittenType(Source source, IReadOnlyList<int>? messageIndexes)
-    {
-        if (source.WriterSchema is not { } writer)
-        {
-            return;
-        }
-
-        if (options.CheckRecordName)
-        {
-            format.RequireOwnRecordName(writer, messageIndexes);
-        }
-        else if (source.Rules is null)
-        {
-            // Rules may turn the data into any other type.
-            format.RequireRelatedType(writer, messageIndexes);
-        }
     }
 
     private static SourceKey CreateSourceKey(SchemaFrame frame, in RecordPart part) =>

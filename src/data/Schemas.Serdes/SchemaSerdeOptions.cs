@@ -54,7 +54,6 @@ public sealed record SchemaSerdeOptions
     /// Whether a reader of JSON or Protobuf refuses a record of another type: one whose schema has another title, or
     /// whose message has another full name. Use it for a topic with several types.
     /// </summary>
-    /// <remarks>Otherwise it refuses another type only if that has none of the reader's fields.</remarks>
     public bool CheckRecordName { get; init; }
 
     /// <summary>Writes with the schema that has this id, and registers no schema (<c>use.schema.id</c>).</summary>

@@ -18,9 +18,6 @@ internal sealed class ClrJsonFormat<T> : DataFormat<T>
     private readonly JsonTypeInfo<T> _type;
     private readonly ValueSchema _schema;
 
-    /// <summary>Empty for a type that can take other properties too.</summary>
-    private readonly HashSet<string> _propertyNames = new(StringComparer.OrdinalIgnoreCase);
-
     public ClrJsonFormat(JsonSerializerOptions? options, SchemaDefinition? schema)
     {
         options ??= JsonSerializerOptions.Default;
@@ -29,10 +26,6 @@ internal sealed class ClrJsonFormat<T> : DataFormat<T>
         var definition = schema
             ?? new SchemaDefinition(SchemaFormat.Json, SerializeWithTitle(_type.GetJsonSchemaAsNode(ExporterOptions)));
         _schema = new ValueSchema(definition, typeof(T).Name).WithOverride(schema);
-        if (_type.PolymorphismOptions is null && !_type.Properties.Any(property => property.IsExtensionData))
-        {
-            _propertyNames.UnionWith(_type.Properties.Select(property => property.Name));
-        }
     }
 
     public override SchemaFormat Format => SchemaFormat.Json;
@@ -59,33 +52,6 @@ internal sealed class ClrJsonFormat<T> : DataFormat<T>
     public override DataReader<T> CreateReader(ParsedSchema? writer) =>
         data => JsonSerializer.Deserialize(RecordJson.Repair(data), _type)
             ?? throw new FormatException("The JSON is null.");
-
-    protected override string? FindUnrelatedType(ParsedSchema writer, IReadOnlyList<int>? messageIndexes)
-    {
-        if (_propertyNames.Count == 0 || writer is not JsonSchema { Json: var json })
-        {
-            return null;
-        }
-
-        // Only a closed schema lists all properties of its records. In early drafts, $ref overrides its siblings.
-        var isClosed = json["additionalProperties"]?.IsFalse == true
-            && json["patternProperties"] is null
-            && json["$ref"] is null;
-        if (!isClosed || json["properties"]?.Members is not { Count: > 0 } properties)
-        {
-            return null;
-        }
-
-        foreach (var (name, _) in properties)
-        {
-            if (_propertyNames.Contains(name))
-            {
-                return null;
-            }
-        }
-
-        return writer.Name;
-    }
 
     private static JsonNode CheckAndTransformNode(JsonSchemaExporterContext context, JsonNode node)
     {

@@ -14,13 +14,11 @@ internal sealed class ProtobufMessages<T> : DataFormat<T>
 
     private readonly MessageParser<T> _parser = new(static () => new T());
     private readonly ValueSchema _schema;
-    private readonly FieldDescriptor[] _fields;
 
     public ProtobufMessages(SchemaDefinition? schema)
     {
         var message = new T().Descriptor;
         _schema = CreateFileSchema(message.File, message, []).WithOverride(schema);
-        _fields = [.. message.Fields.InFieldNumberOrder()];
     }
 
     public override SchemaFormat Format => SchemaFormat.Protobuf;
@@ -35,39 +33,6 @@ internal sealed class ProtobufMessages<T> : DataFormat<T>
         static (value, destination) => value.WriteTo(destination);
 
     public override DataReader<T> CreateReader(ParsedSchema? writer) => _parser.ParseFrom;
-
-    protected override string? FindUnrelatedType(ParsedSchema writer, IReadOnlyList<int>? messageIndexes)
-    {
-        var message = (writer as ProtobufSchema)?.FindMessageShape(messageIndexes);
-        if (message is null || message.Fields.Length == 0 || _fields.Length == 0)
-        {
-            return null;
-        }
-
-        foreach (var field in _fields)
-        {
-            // Fields may be renamed, so only their numbers and encodings tell.
-            if (message.Find(field.FieldNumber) is { } written && CanRead(field, written))
-            {
-                return null;
-            }
-        }
-
-        return message.Name;
-    }
-
-    /// <remarks>A list may be packed, which gives it the encoding of a string.</remarks>
-    private static bool CanRead(FieldDescriptor field, ProtoFieldShape written) =>
-        field.IsRepeated || written.Accepts(GetWireType(field.FieldType));
-
-    private static ProtoWire GetWireType(FieldType type) => type switch
-    {
-        FieldType.Double or FieldType.Fixed64 or FieldType.SFixed64 => ProtoWire.Fixed64,
-        FieldType.Float or FieldType.Fixed32 or FieldType.SFixed32 => ProtoWire.Fixed32,
-        FieldType.String or FieldType.Bytes or FieldType.Message => ProtoWire.Length,
-        FieldType.Group => ProtoWire.StartGroup,
-        _ => ProtoWire.Varint,
-    };
 
     private static ValueSchema CreateFileSchema(
         FileDescriptor file, MessageDescriptor? message, Dictionary<string, ValueSchema> imports)

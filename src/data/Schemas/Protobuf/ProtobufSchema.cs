@@ -102,10 +102,6 @@ internal sealed class ProtobufSchema : ParsedSchema
         return _shapes.GetOrCreateShape(message);
     }
 
-    /// <summary>As <see cref="GetMessageShape"/>; null if the schema has no message at that place.</summary>
-    public ProtoShape? FindMessageShape(IReadOnlyList<int>? messageIndexes) =>
-        FindMessage(messageIndexes) is { } message ? _shapes.GetOrCreateShape(message) : null;
-
     /// <summary>The position of a message in the file: the reverse of <see cref="GetMessageShape"/>.</summary>
     /// <param name="name">The full name, including the package and the enclosing messages.</param>
     /// <returns>Null if the file has no message with that name.</returns>

@@ -41,22 +41,7 @@ public sealed class SchemaMismatchTests(MilenaFixture milena) : IClassFixture<Mi
         Assert.Equal(7, (await registry.Protobuf<Int64Value>(options).ReadAsync(protobuf)).Value);
         await Assert.ThrowsAsync<FormatException>(() => registry.Json<Circle>(options).ReadAsync(json));
         await Assert.ThrowsAsync<FormatException>(() => registry.Protobuf<BoolValue>(options).ReadAsync(protobuf));
-    }
-
-    [Fact]
-    public async Task By_default_a_reader_refuses_only_another_type_that_has_none_of_its_fields()
-    {
-        await using var server = await RegistryInTest.StartAsync(milena.Broker);
-        using var registry = new SchemaRegistryClient(server.Url);
-        var json = await registry.Json<Point>().WriteAsync(new Point(1, 2), "points");
-        var protobuf = await registry.Protobuf<Int64Value>().WriteAsync(new Int64Value { Value = 7 }, "numbers");
-
-        await Assert.ThrowsAsync<FormatException>(() => registry.Json<Circle>().ReadAsync(json));
-        await Assert.ThrowsAsync<FormatException>(() => registry.Protobuf<StringValue>().ReadAsync(protobuf));
-        Assert.Equal(new Shape(1, null), await registry.Json<Shape>().ReadAsync(json));
-        Assert.Equal(2, (await registry.Json<Dictionary<string, long>>().ReadAsync(json))["Y"]);
-        Assert.Equal(7, (await registry.Protobuf<Duration>().ReadAsync(protobuf)).Seconds);
-        Assert.NotNull(await registry.Protobuf<Empty>().ReadAsync(protobuf));
+        Assert.Equal(new Circle(0), await registry.Json<Circle>().ReadAsync(json));
     }
 
     [Fact]
@@ -84,6 +69,4 @@ public sealed class SchemaMismatchTests(MilenaFixture milena) : IClassFixture<Mi
     public sealed record Point(long X, long Y);
 
     public sealed record Circle(long Radius);
-
-    public sealed record Shape(long? X, long? Radius);
 }
