@@ -96,11 +96,10 @@ internal sealed class KeyEndpoints(KeyLog log, RegistryOptions options, ILogger 
         }
 
         var kek = KeyChanges.FindKek(state, GetKekName(context), context.GetQueryFlag("deleted"));
-        if (!context.GetQueryFlag("erasures"))
-        {
-            kek = kek with { EarlyErasures = null };
-        }
 
+        // A zero tells writers that this registry counts, so that they keep asking.
+        var earlyErasures = kek.EarlyErasures ?? 0;
+        kek = kek with { EarlyErasures = context.GetQueryFlag("erasures") ? earlyErasures : null };
         if (context.GetQueryFlag("expand"))
         {
             kek = kek with { Fork = await log.FindNewestForkAsync(context.RequestAborted) };

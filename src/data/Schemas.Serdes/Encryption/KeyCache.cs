@@ -17,13 +17,7 @@ internal sealed class KeyCache(KeyRegistry registry, SchemaRegistryOptions optio
     /// <summary>How long a key stays usable after its maximum age, for records that were just prepared.</summary>
     private static readonly TimeSpan GracePeriod = TimeSpan.FromMinutes(5);
 
-    /// <summary>The registry delays its response to an early deletion by twice this time.</summary>
-    private static readonly TimeSpan ErasureCheckInterval = TimeSpan.FromMilliseconds(500);
-
-    /// <summary>By KEK. One request thus covers all owners, and a registry that is down stops no writer.</summary>
-    private readonly SharedResults<string, long> _earlyErasures =
-        new(options.Time, revalidateAfter: ErasureCheckInterval);
-
+    private readonly EarlyErasureCounts _earlyErasures = new(registry, options.Time);
     private readonly ConcurrentDictionary<(string Subject, KeyName Name), Entry> _entries = new();
     private readonly ConcurrentDictionary<(string Subject, KeyName Name), Lazy<Task>> _pendingFetches = new();
     private long _lastEvictionTimestamp = options.Time.GetTimestamp();
@@ -73,7 +67,7 @@ internal sealed class KeyCache(KeyRegistry registry, SchemaRegistryOptions optio
         foreach (var name in probe.OwnerKeysToWrite)
         {
             var erasures = await CountEarlyErasuresAsync(name, cancellation).ConfigureAwait(false);
-            if (_entries.GetValueOrDefault((subject, name))?.EarlyErasures != erasures)
+            if (erasures is not null && _entries.GetValueOrDefault((subject, name))?.EarlyErasures != erasures)
             {
                 await StartOrJoinFetchAsync(subject, name, cancellation).ConfigureAwait(false);
             }
@@ -82,10 +76,8 @@ internal sealed class KeyCache(KeyRegistry registry, SchemaRegistryOptions optio
 
     private static bool IsOwnerKeyToWrite(KeyName name) => name is { Owner: not null, Version: null };
 
-    private ValueTask<long> CountEarlyErasuresAsync(KeyName name, CancellationToken cancellation) =>
-        IsOwnerKeyToWrite(name)
-            ? _earlyErasures.GetAsync(name.Kek, registry.CountEarlyErasuresAsync, cancellation)
-            : ValueTask.FromResult(0L);
+    private ValueTask<long?> CountEarlyErasuresAsync(KeyName name, CancellationToken cancellation) =>
+        IsOwnerKeyToWrite(name) ? _earlyErasures.GetAsync(name.Kek, cancellation) : ValueTask.FromResult<long?>(null);
 
     /// <summary>
     /// Whether a cached entry can be used without fetching it again. A cached "not found" never can: a writer may
@@ -106,7 +98,7 @@ internal sealed class KeyCache(KeyRegistry registry, SchemaRegistryOptions optio
     private async Task FetchAndCacheKeyAsync(string subject, KeyName name)
     {
         var requestedAt = options.Time.GetTimestamp();
-        var erasures = 0L;
+        long? erasures = null;
         try
         {
             EvictExpiredKeys(requestedAt);
@@ -163,7 +155,7 @@ internal sealed class KeyCache(KeyRegistry registry, SchemaRegistryOptions optio
     }
 
     /// <param name="EarlyErasures">The count before the key was fetched. Another one makes the key doubtful.</param>
-    private sealed record Entry(long AskedAt, long EarlyErasures, DataKey? Key, FormatException? Problem)
+    private sealed record Entry(long AskedAt, long? EarlyErasures, DataKey? Key, FormatException? Problem)
     {
         public bool IsAbsent => Key is null && Problem is null;
     }

@@ -56,19 +56,21 @@ internal sealed class KeyRegistry(RegistryConnection connection, SchemaRegistryO
     }
 
     /// <summary>Asks how many keys of owners were deleted permanently while writers could have them cached.</summary>
-    /// <returns>0 if the registry does not tell. Fetching a key then reports the reason, if there is one.</returns>
+    /// <returns>Null if the registry keeps no count, or refuses the request.</returns>
     /// <exception cref="RegistryException">The registry does not respond, or does not accept the login.</exception>
-    public async Task<long> CountEarlyErasuresAsync(string kekName)
+    public async Task<long?> CountEarlyErasuresAsync(string kekName)
     {
         try
         {
             var path = $"{KeksPath}/{Uri.EscapeDataString(kekName)}?erasures=true";
             var kek = await FindKeyAsync(path).ConfigureAwait(false);
-            return kek?.EarlyErasures ?? 0;
+
+            // The first writer has yet to create the KEK.
+            return kek is null ? 0 : kek.EarlyErasures;
         }
         catch (RegistryException e) when (IsPermanentFailure(e))
         {
-            return 0;
+            return null;
         }
     }
 

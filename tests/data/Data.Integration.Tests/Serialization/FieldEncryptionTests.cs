@@ -1,3 +1,4 @@
+using System.Net;
 using System.Text;
 using System.Text.Json;
 using System.Text.Json.Nodes;
@@ -228,6 +229,28 @@ public sealed class FieldEncryptionTests(MilenaFixture milena) : IClassFixture<M
         Assert.Equal(Alice, await reader.ReadAsync(returned));
         await AssertRejectedAsync("cannot be decrypted", () => reader.ReadAsync(old));
         Assert.DoesNotContain("earlyErasures", (await _server.GetAsync("/dek-registry/v1/keks/people")).Text);
+    }
+
+    [Theory]
+    [InlineData(null)]
+    [InlineData(HttpStatusCode.Forbidden)]
+    public async Task A_writer_does_not_poll_a_registry_that_tells_no_deletions(HttpStatusCode? rejection)
+    {
+        await RegisterAsync(
+            "users", PersonSchema, CreateRule("ENCRYPT_BY_OWNER", parameter: ("encrypt.owner.field", "Id")));
+        await _registry.Avro<Person>(Latest).WriteAsync(Alice);
+        using var handler = new RegistryWithoutCount(rejection);
+        using var registry = new SchemaRegistryClient(
+            _server.Url, new() { KeyServices = [new LocalKeyService(Secret)], Time = _clock, Handler = handler });
+        var writer = registry.Avro<Person>(Latest);
+
+        for (var i = 0; i < 10; i++)
+        {
+            AssertNoPlaintext(await writer.WriteAsync(Alice));
+            _clock.Advance(TimeSpan.FromSeconds(1));
+        }
+
+        Assert.Equal(1, handler.CountRequests);
     }
 
     [Fact]
@@ -693,6 +716,29 @@ public sealed class FieldEncryptionTests(MilenaFixture milena) : IClassFixture<M
 
     [AvroName("Person")]
     public sealed record RatedPerson(long Id, string? Mail, int Stars = 3);
+
+    /// <param name="rejection">Null to ignore the parameter that asks for the count, as other registries do.</param>
+    private sealed class RegistryWithoutCount(HttpStatusCode? rejection) : DelegatingHandler(new SocketsHttpHandler())
+    {
+        public int CountRequests { get; private set; }
+
+        protected override async Task<HttpResponseMessage> SendAsync(
+            HttpRequestMessage request, CancellationToken cancellationToken)
+        {
+            if (request.RequestUri is { Query: "?erasures=true" } uri)
+            {
+                CountRequests++;
+                if (rejection is { } status)
+                {
+                    return new HttpResponseMessage(status);
+                }
+
+                request.RequestUri = new Uri(uri.GetLeftPart(UriPartial.Path));
+            }
+
+            return await base.SendAsync(request, cancellationToken);
+        }
+    }
 
     /// <summary>
     /// Keys and cached responses age by it. Timeouts and retries of requests follow the machine's clock, as the
