@@ -56,6 +56,7 @@ internal static class Levels
             Normalize = FindNearest(config => config.Normalize),
             ValidateFields = FindNearest(config => config.ValidateFields),
             ValidateRules = FindNearest(config => config.ValidateRules),
+            AcceptedVersion = FindNearest(config => config.AcceptedVersion),
             CompatibilityLevel = FindNearest(config => config.CompatibilityLevel) ?? Compatibility.Backward,
             CompatibilityGroup = FindNearest(config => config.CompatibilityGroup),
             CompatibilityPolicy = FindNearest(config => config.CompatibilityPolicy),

@@ -14,6 +14,7 @@ internal static class SettingChanges
         ("normalize", "normalize"),
         ("validateFields", "validateFields"),
         ("validateRules", "validateRules"),
+        ("acceptedVersion", "acceptedVersion"),
         ("compatibility", "compatibilityLevel"),
         ("compatibilityGroup", "compatibilityGroup"),
         ("compatibilityPolicy", "compatibilityPolicy"),

@@ -6,46 +6,102 @@ namespace Milena.SchemaRegistry.Rules;
 
 /// <summary>
 /// Finds live versions that are compatible with their subject's newest, but give wrong values or leave data in clear.
+/// Thread-safe.
 /// </summary>
 /// <remarks>
-/// The registry cannot know whether a version is still in use. An operator says that it is not by deleting it.
+/// The registry cannot know whether a version is still in use. An operator says that it is not by setting
+/// <see cref="SubjectConfig.AcceptedVersion"/>.
 /// </remarks>
 internal sealed class VersionHazards(SchemaReader reader)
 {
     /// <summary>A node reports only 20 warnings, and its other services need room.</summary>
     private const int MaxWarnings = 10;
 
-    private readonly ConditionalWeakTable<RegistryState, List<ServiceWarning>> _warnings = [];
+    /// <summary>The node's report waits while schemas are parsed. Later calls check the other subjects.</summary>
+    private const int MaxChecksPerCall = 500;
 
-    public IReadOnlyList<ServiceWarning> List(RegistryState state) => _warnings.GetValue(state, FindWarnings);
+    private readonly ConditionalWeakTable<RegistryState, List<ServiceWarning>> _byState = [];
 
-    private static string SuggestDeletion(SchemaVersion old) =>
-        $"Then delete version {old.Version}, whose records stay readable: milena schema delete SUBJECT:{old.Version}";
+    /// <summary>By the immutable collection of a subject's versions, which lives until the subject changes.</summary>
+    private readonly ConditionalWeakTable<object, SubjectResult> _bySubject = [];
+
+    public IReadOnlyList<ServiceWarning> List(RegistryState state)
+    {
+        if (_byState.TryGetValue(state, out var known))
+        {
+            return known;
+        }
+
+        var warnings = new List<ServiceWarning>();
+        var checks = 0;
+        foreach (var subject in state.Subjects.Keys.Where(name => NeedsCheck(state, name)))
+        {
+            var versions = state.VersionsOf(subject);
+            var config = GetRelevantConfig(state, subject);
+            if (!_bySubject.TryGetValue(versions, out var result) || result.Config != config)
+            {
+                checks++;
+                if (checks > MaxChecksPerCall)
+                {
+                    continue;
+                }
+
+                result = new SubjectResult(config, [.. CheckSubject(state, subject, config)]);
+                _bySubject.AddOrUpdate(versions, result);
+            }
+
+            warnings.AddRange(result.Warnings.Take(MaxWarnings - warnings.Count));
+        }
+
+        if (checks <= MaxChecksPerCall)
+        {
+            _byState.AddOrUpdate(state, warnings);
+        }
+
+        return warnings;
+    }
+
+    private static bool NeedsCheck(RegistryState state, string subject)
+    {
+        if (state.VersionsOf(subject).Count < 2 || state.LiveVersionsOf(subject).LastOrDefault() is not { } latest)
+        {
+            return false;
+        }
+
+        // Imported versions raise their alerts at their source.
+        var mayHaveHazards = latest.RuleSet is not null || MayHaveUnits(latest);
+        return mayHaveHazards && !Levels.IsImportMode(Levels.GetEffectiveMode(state, subject));
+    }
 
     /// <summary>Saves parsing the schemas that cannot have a unit.</summary>
     private static bool MayHaveUnits(SchemaVersion version) =>
         version.Type == SchemaTypes.Avro
         && (version.References is { Count: > 0 } || version.Schema.Contains("logicalType", StringComparison.Ordinal));
 
-    private List<ServiceWarning> FindWarnings(RegistryState state) =>
-        [.. state.Subjects.Keys.SelectMany(subject => CheckSubject(state, subject)).Take(MaxWarnings)];
-
-    private IEnumerable<ServiceWarning> CheckSubject(RegistryState state, string subject)
+    private static SubjectConfig GetRelevantConfig(RegistryState state, string subject)
     {
-        // Imported versions are deleted at their source.
-        var newestFirst = state.LiveVersionsOf(subject).Reverse().ToList();
-        if (newestFirst.Count < 2 || Levels.IsImportMode(Levels.GetEffectiveMode(state, subject)))
+        var config = Levels.GetEffectiveConfig(state, subject);
+        return new SubjectConfig(subject, config.CompatibilityLevel, CompatibilityGroup: config.CompatibilityGroup)
         {
-            return [];
-        }
+            AcceptedVersion = config.AcceptedVersion,
+        };
+    }
 
+    private static string SuggestAcceptance(SchemaVersion latest) =>
+        $"Then end this alert: send the registry PUT /config/{Uri.EscapeDataString(latest.Subject)} with "
+        + $"{{\"acceptedVersion\": {latest.Version}}}. Keep the older versions, because their records need them.";
+
+    private IEnumerable<ServiceWarning> CheckSubject(RegistryState state, string subject, SubjectConfig config)
+    {
+        var newestFirst = state.LiveVersionsOf(subject).Reverse().ToList();
         var latest = newestFirst[0];
-        var older = newestFirst[1..];
-        return FindClearData(state, latest, older).Take(1).Concat(FindChangedUnits(state, latest, older).Take(1));
+        var older = newestFirst.Skip(1).Where(old => old.Version >= (config.AcceptedVersion ?? 0)).ToList();
+        var covered = Compatibility.SelectVersionsToCheck(config, latest.Metadata, older);
+        return FindClearData(state, latest, older).Take(1).Concat(FindChangedUnits(state, latest, covered).Take(1));
     }
 
     private IEnumerable<ServiceWarning> FindClearData(
-        RegistryState state, SchemaVersion latest, List<SchemaVersion> older) =>
+        RegistryState state, SchemaVersion latest, IEnumerable<SchemaVersion> older) =>
         from old in older
         let data = EncryptionGuard.FindClearData(reader, state, old, latest)
         where data is not null
@@ -53,25 +109,19 @@ internal sealed class VersionHazards(SchemaReader reader)
             $"encryption of {latest.Subject}",
             $"Version {latest.Version} of the subject '{latest.Subject}' encrypts {data}. "
                 + $"Writers that still use version {old.Version} do not.",
-            $"Restart all its writers with the newest version. {SuggestDeletion(old)}");
+            $"Restart all its writers with the newest version. {SuggestAcceptance(latest)}");
 
     private IEnumerable<ServiceWarning> FindChangedUnits(
-        RegistryState state, SchemaVersion latest, List<SchemaVersion> older)
-    {
-        if (!MayHaveUnits(latest))
-        {
-            return [];
-        }
+        RegistryState state, SchemaVersion latest, IEnumerable<SchemaVersion> older) =>
+        from old in older
+        where MayHaveUnits(latest)
+        let changes = AvroUnitChanges.Describe(reader.TryRead(state, old), reader.TryRead(state, latest))
+        where changes is not null
+        select new ServiceWarning(
+            $"units of {latest.Subject}",
+            $"Version {latest.Version} of the subject '{latest.Subject}' changes {changes}. "
+                + AvroUnitChanges.Consequence,
+            $"Check that its readers take the unit from each record's own schema. {SuggestAcceptance(latest)}");
 
-        var config = Levels.GetEffectiveConfig(state, latest.Subject);
-        return
-            from old in Compatibility.SelectVersionsToCheck(config, latest.Metadata, older)
-            let changes = AvroUnitChanges.Describe(reader.TryRead(state, old), reader.TryRead(state, latest))
-            where changes is not null
-            select new ServiceWarning(
-                $"units of {latest.Subject}",
-                $"Version {latest.Version} of the subject '{latest.Subject}' changes {changes}. "
-                    + AvroUnitChanges.Consequence,
-                $"Check that its readers take the unit from each record's own schema. {SuggestDeletion(old)}");
-    }
+    private sealed record SubjectResult(SubjectConfig Config, List<ServiceWarning> Warnings);
 }

@@ -60,6 +60,9 @@ internal sealed record SubjectConfig(
     /// <summary>Only stored for serializers to read. The registry itself does not run rules.</summary>
     public bool? ValidateRules { get; init; }
 
+    /// <summary>Milena's own setting: versions before this one raise no alert for their units or clear data.</summary>
+    public int? AcceptedVersion { get; init; }
+
     public JsonElement? DefaultMetadata { get; init; }
 
     public JsonElement? OverrideMetadata { get; init; }

@@ -1,4 +1,6 @@
 using System.Text.Json.Nodes;
+using Milena.SchemaRegistry.Rules;
+using Milena.SchemaRegistry.Storage;
 using Milena.Testing;
 using static Milena.Data.Integration.Tests.RegistryApi.RegistryInTest;
 
@@ -39,7 +41,7 @@ public sealed class VersionHazardTests(MilenaFixture milena) : IClassFixture<Mil
     }
 
     [Fact]
-    public async Task A_changed_scale_is_a_warning_until_the_older_version_is_deleted()
+    public async Task A_changed_scale_is_a_warning_until_it_is_accepted()
     {
         await using var registry = await StartAsync(milena.Broker);
         await registry.PutAsync("/config/free-value", new JsonObject { ["compatibility"] = "NONE" });
@@ -51,8 +53,32 @@ public sealed class VersionHazardTests(MilenaFixture milena) : IClassFixture<Mil
 
         Assert.StartsWith(
             "Version 2 of the subject 'sales-value' changes Sale.price", Assert.Single(await ListAsync(registry)));
-        await registry.DeleteAsync("/subjects/sales-value/versions/1");
+        await registry.PutAsync("/config/sales-value", new JsonObject { ["acceptedVersion"] = 2 });
         Assert.Empty(await ListAsync(registry));
+        Assert.Equal(200, (await registry.GetAsync("/subjects/sales-value/versions/1")).Status);
+
+        await registry.RegisterAsync("sales-value", CreateSale(scale: 5));
+        Assert.StartsWith("Version 3 of", Assert.Single(await ListAsync(registry)));
+    }
+
+    [Fact]
+    public void Many_subjects_are_checked_in_portions_and_only_once()
+    {
+        var state = new RegistryState();
+        for (var i = 0; i < 10_000; i++)
+        {
+            state = AddSale(state, $"sales-{i:D4}", version: 1, scale: 2);
+            state = AddSale(state, $"sales-{i:D4}", version: 2, scale: i == 9999 ? 4 : 2);
+        }
+
+        var hazards = new VersionHazards(new SchemaReader());
+        for (var call = 1; call < 20; call++)
+        {
+            Assert.Empty(hazards.List(state));
+        }
+
+        Assert.Equal("units of sales-9999", Assert.Single(hazards.List(state)).About);
+        Assert.Equal(2, hazards.List(AddSale(state, "sales-0000", version: 3, scale: 4)).Count);
     }
 
     [Fact]
@@ -75,6 +101,13 @@ public sealed class VersionHazardTests(MilenaFixture milena) : IClassFixture<Mil
     {
         await registry.Local.CatchUpAsync();
         return registry.Local.Hazards.List(registry.Local.Log.State).Select(warning => warning.Problem);
+    }
+
+    private static RegistryState AddSale(RegistryState state, string subject, int version, int scale)
+    {
+        var schema = new SchemaVersion(subject, version, Id: 1, null, null, null, null, CreateSale(scale), false);
+        var versions = state.VersionsOf(subject).Add(version, schema);
+        return state with { Subjects = state.Subjects.SetItem(subject, versions) };
     }
 
     private static string CreateSale(int scale) => $$"""
