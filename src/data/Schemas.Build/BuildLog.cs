@@ -28,6 +28,9 @@ internal sealed class BuildLog(TextWriter output)
     public void Warning(Finding finding, string file, string text) =>
         WriteDiagnostic("warning", finding, $"{file}(1)", text);
 
+    /// <summary>Unlike a warning, this does not fail a build with <c>-warnaserror</c>.</summary>
+    public void Info(Finding finding, string file, string text) => WriteDiagnostic("info", finding, $"{file}(1)", text);
+
     public void Message(string text) => output.WriteLine(text);
 
     private void WriteDiagnostic(string severity, Finding finding, string location, string text) =>

@@ -33,7 +33,7 @@ internal sealed record Level(string Name)
         var reported = new HashSet<BrokenField>();
         if (!IsNone)
         {
-            WarnOfChangedUnits(file, versionsToCheck, log);
+            ReportChangedUnits(file, versionsToCheck, log);
         }
 
         foreach (var version in versionsToCheck)
@@ -67,12 +67,12 @@ internal sealed record Level(string Name)
         }
     }
 
-    private static void WarnOfChangedUnits(SchemaFile file, IEnumerable<EarlierVersion> versions, BuildLog log)
+    private static void ReportChangedUnits(SchemaFile file, IEnumerable<EarlierVersion> versions, BuildLog log)
     {
         var warnings = versions.Select(old => AvroUnitChanges.CreateWarning(old.Schema, old.Name, file.Schema));
         if (warnings.OfType<string>().FirstOrDefault() is { } warning)
         {
-            log.Warning(Finding.UnitChanged, file.Path, warning);
+            log.Info(Finding.UnitChanged, file.Path, warning);
         }
     }
 }

@@ -198,7 +198,7 @@ public sealed class SchemaBuildTests(MilenaFixture milena) : IClassFixture<Milen
     }
 
     [Fact]
-    public async Task A_changed_unit_gives_a_warning()
+    public async Task A_changed_unit_is_reported_without_a_warning_that_could_fail_the_build()
     {
         const string Millis = """{"name": "at", "type": {"type": "long", "logicalType": "timestamp-millis"}}""";
         WriteSchemaFile("a.avsc", Record(Millis));
@@ -206,7 +206,7 @@ public sealed class SchemaBuildTests(MilenaFixture milena) : IClassFixture<Milen
         WriteSchemaFile("a.avsc", Record(Millis.Replace("millis", "micros", StringComparison.Ordinal)));
 
         Assert.StartsWith(
-            "a.avsc(1): warning MILENA008: Since release 1, this schema changes A.at from timestamp-millis to",
+            "a.avsc(1): info MILENA008: Since release 1, this schema changes A.at from timestamp-millis to",
             Assert.Single(await CheckAsync()),
             StringComparison.Ordinal);
     }
