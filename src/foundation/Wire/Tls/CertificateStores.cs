@@ -62,6 +62,10 @@ public sealed class CertificateStores
         _trustStoreBytes = ReadFile(options.TrustStoreFile);
         _current = LoadCertificates();
         _checkedAt = time.GetTimestamp();
+        if (_current.Revoked.HasDamagedList)
+        {
+            _log?.Invoke(DescribeDamagedList());
+        }
     }
 
     /// <summary>The settings that name the certificates.</summary>
@@ -89,9 +93,13 @@ public sealed class CertificateStores
 
     /// <summary>
     /// Why the files could not be used when <see cref="Current"/> last read them, so that earlier certificates stay in
-    /// use; null if they could.
+    /// use, or that a revocation list is not applied; null if all is in use.
     /// </summary>
-    public string? Problem => Volatile.Read(ref _problem);
+    public string? Problem =>
+        Volatile.Read(ref _problem) ?? (_current.Revoked.HasDamagedList ? DescribeDamagedList() : null);
+
+    private string DescribeDamagedList() =>
+        $"A revocation list in {_options.TrustStoreFile ?? "ssl.truststore.certificates"} is damaged, and not applied.";
 
     /// <summary>
     /// Reloads changed files. If a file is unusable, for example half written, the previous certificates stay in use.
@@ -123,7 +131,14 @@ public sealed class CertificateStores
     {
         try
         {
-            _current = LoadCertificates();
+            var loaded = LoadCertificates();
+            if (loaded.Revoked.HasDamagedList && !_current.Revoked.HasDamagedList)
+            {
+                // A half-written list must not make revoked certificates valid again.
+                return DescribeDamagedList();
+            }
+
+            _current = loaded;
             _log?.Invoke($"{file} has changed: new connections use {DescribeIdentity(_current)}");
             return null;
         }

@@ -133,16 +133,29 @@ public class TlsTests : SocketTest, IDisposable
     }
 
     [Fact]
-    public void A_damaged_revocation_list_is_not_ignored()
+    public void A_damaged_revocation_list_is_reported_and_the_store_stays_usable()
     {
         var list = _certificates.Revoke();
         var authority = File.ReadAllText(_certificates.Authority);
         foreach (var damaged in new[] { list[..^30], PemEncoding.WriteString("X509 CRL", [1, 2, 3]) })
         {
             var options = new TlsOptions { TrustedPem = $"{authority}\n{list}\n{damaged}" };
-            var error = Assert.Throws<FormatException>(() => new CertificateStores(options, TimeProvider.System));
-            Assert.Contains("revocation list", error.Message, StringComparison.Ordinal);
+            var stores = new CertificateStores(options, TimeProvider.System);
+            Assert.Single(stores.Current.Trusted!);
+            Assert.Contains("revocation list", stores.Problem, StringComparison.Ordinal);
         }
+    }
+
+    [Fact]
+    public async Task The_list_of_another_CA_with_the_same_name_revokes_nothing()
+    {
+        using var namesake = new TestCertificates();
+        var file = _certificates.IssueFile("alice.pem", "CN=alice");
+        using var alice = X509Certificate2.CreateFromPem(await File.ReadAllTextAsync(file));
+        await File.AppendAllTextAsync(_certificates.Authority, $"\n{namesake.Revoke(alice)}\n");
+        await using var server = await StartAsync(ClientCertificates.Required);
+
+        Assert.Equal("User:CN=alice", await PrincipalAsync(server, 1, file));
     }
 
     [Fact]
