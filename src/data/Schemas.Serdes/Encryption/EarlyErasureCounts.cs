@@ -19,7 +19,6 @@ internal sealed class EarlyErasureCounts(KeyRegistry registry, TimeProvider time
     private readonly ConcurrentDictionary<string, long> _pausedAt = new();
 
     /// <returns>Null if the registry does not tell.</returns>
-    /// <exception cref="RegistryException">The registry does not respond to the first request.</exception>
     public async ValueTask<long?> GetAsync(string kek, CancellationToken cancellation)
     {
         if (_pausedAt.TryGetValue(kek, out var pausedAt) && time.GetElapsedTime(pausedAt) < Pause)
@@ -27,12 +26,25 @@ internal sealed class EarlyErasureCounts(KeyRegistry registry, TimeProvider time
             return null;
         }
 
-        var count = await _counts.GetAsync(kek, registry.CountEarlyErasuresAsync, cancellation).ConfigureAwait(false);
+        var count = await FindCountAsync(kek, cancellation).ConfigureAwait(false);
         if (count is null)
         {
             _pausedAt[kek] = time.GetTimestamp();
         }
 
         return count;
+    }
+
+    private async ValueTask<long?> FindCountAsync(string kek, CancellationToken cancellation)
+    {
+        try
+        {
+            return await _counts.GetAsync(kek, registry.CountEarlyErasuresAsync, cancellation).ConfigureAwait(false);
+        }
+        catch (RegistryException)
+        {
+            // A proxy may refuse only this request. If the registry is down, fetching the key reports that.
+            return null;
+        }
     }
 }
