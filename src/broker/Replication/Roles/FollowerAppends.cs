@@ -106,6 +106,10 @@ internal sealed class FollowerAppends(
     private bool IsOutOfSync() =>
         host.Metadata.RegistrationOf(replica.Id) is { } registration && !registration.Isr.Contains(replica.Id.BrokerId);
 
+    private bool MayBeElected() =>
+        host.Metadata.RegistrationOf(replica.Id) is not { } registration
+        || registration.Holders.Contains(replica.Id.BrokerId);
+
     private FollowResult AppendFetchedBatches(AppendFetched fetched)
     {
         var log = replica.Log;
@@ -206,12 +210,13 @@ internal sealed class FollowerAppends(
         await TruncateWhereLogsDivergeAsync(probed);
         await retention.TruncateAsync(log =>
         {
-            // An in-sync replica may be elected at any moment, so it must not be emptied. It ends this early if it has
-            // led since the copy, or after a failback.
-            if (log.HasGapBelow(log.LogEndOffset) && IsOutOfSync())
+            // A replica that may be elected must not be emptied. It ends this early if it has led since the copy, or
+            // after a failback.
+            if (log.HasGapBelow(log.LogEndOffset) && !MayBeElected())
             {
                 logger.Warning(
-                    "{0}: the leader of epoch {1} lacks records below {2}, which may have replaced records that this compacted log lacks. The partition is copied again",
+                    "{0}: the leader of epoch {1} lacks records below {2}, which may have replaced records that "
+                    + "this compacted log lacks. The partition is copied again",
                     replica.TopicPartition, probed.At.LeaderEpoch, compaction.EndOffset);
                 log.TruncateFullyAndStartAt(log.LogStartOffset);
             }
