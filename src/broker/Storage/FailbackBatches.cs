@@ -17,6 +17,9 @@ internal sealed class FailbackBatches(LogSegments segments, ProducerStates produ
     private const int MaxBatches = 500;
 
     private readonly Queue<(Fingerprint Original, long BaseOffset)> _batches = [];
+
+    /// <summary>The sequence that follows each batch that was recognized as resent.</summary>
+    private readonly HashSet<ProducerSequence> _sequencesAfterResends = [];
     private long _lastOffset;
     private int _truncations;
 
@@ -51,7 +54,23 @@ internal sealed class FailbackBatches(LogSegments segments, ProducerStates produ
             return null;
         }
 
-        return IsStoredAt(offset, header, batch) ? offset : null;
+        if (!IsStoredAt(offset, header, batch))
+        {
+            return null;
+        }
+
+        _sequencesAfterResends.Add(ProducerSequence.After(header));
+        return offset;
+    }
+
+    /// <summary>
+    /// Whether a batch is its producer's first after a resent one. The log does not know the resent batch's sequence.
+    /// </summary>
+    public bool FollowsResend(in RecordBatchHeader header)
+    {
+        ForgetIfTruncated();
+        var sequence = new ProducerSequence(header.ProducerId, header.ProducerEpoch, header.BaseSequence);
+        return _sequencesAfterResends.Contains(sequence) && !HasWrittenSince(header.ProducerId);
     }
 
     private bool IsStoredAt(long offset, in RecordBatchHeader header, ReadOnlySpan<byte> batch)
@@ -69,7 +88,13 @@ internal sealed class FailbackBatches(LogSegments segments, ProducerStates produ
 
     private long? FindOffsetByFingerprint(in RecordBatchHeader header)
     {
-        if (_batches.Count == 0 || FailbackReplay.HasReplayProducer(header) || HasWrittenSince(header.ProducerId))
+        if (_batches.Count == 0 || FailbackReplay.HasReplayProducer(header))
+        {
+            return null;
+        }
+
+        // The response to a resend can be lost too.
+        if (HasWrittenSince(header.ProducerId) && !_sequencesAfterResends.Contains(ProducerSequence.After(header)))
         {
             return null;
         }
@@ -97,9 +122,16 @@ internal sealed class FailbackBatches(LogSegments segments, ProducerStates produ
         if (truncations != _truncations)
         {
             _batches.Clear();
+            _sequencesAfterResends.Clear();
             _truncations = truncations;
         }
     }
 
     private readonly record struct Fingerprint(uint Crc, int Length, long BaseTimestamp);
+
+    private readonly record struct ProducerSequence(long ProducerId, short Epoch, int Sequence)
+    {
+        public static ProducerSequence After(in RecordBatchHeader header) =>
+            new(header.ProducerId, header.ProducerEpoch, RecordBatchHeader.AddSequence(header.LastSequence, 1));
+    }
 }

@@ -54,6 +54,13 @@ internal sealed class LogAppender(
                 return HandleDuplicate(batch, header, original);
             }
 
+            if (error == ErrorCode.OutOfOrderSequenceNumber && _failbackBatches.FollowsResend(header))
+            {
+                // This origin has all checks but that of the sequence.
+                error = producers.States.ValidateBatch(
+                    header, AppendOrigin.Coordinator, marker, entry, out _, out message);
+            }
+
             if (error != ErrorCode.None)
             {
                 return Reject(error, message);

@@ -31,6 +31,25 @@ public sealed class FailbackAppendTests
     }
 
     [Fact]
+    public void A_producer_from_before_the_cutover_continues_after_its_resent_batch()
+    {
+        Append(Build(0));
+        Replay(Build(1));
+
+        Assert.Equal([1, 2], new[] { Build(1), Build(2) }.Select(Append));
+        Assert.Equal(ErrorCode.OutOfOrderSequenceNumber, _fixture.Log.Append(Build(4), 0).Error);
+    }
+
+    [Fact]
+    public void Batches_that_are_resent_twice_are_stored_once()
+    {
+        Replay(Build(0));
+
+        Assert.Equal([0, 1, 0, 1], new[] { Build(0), Build(1), Build(0), Build(1) }.Select(Append));
+        Assert.Equal(2, _fixture.Log.LogEndOffset);
+    }
+
+    [Fact]
     public void Equal_records_of_another_producer_or_sequence_are_stored()
     {
         Replay(Build(0));
