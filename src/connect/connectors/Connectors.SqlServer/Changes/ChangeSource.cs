@@ -126,6 +126,8 @@ internal sealed class ChangeSource(
                 }
             }
 
+            // A table that is altered during the snapshot is later compared with this state.
+            await _warnings.CheckDefinitionsAsync(catalog, captures, cancellation);
             progress.Reset(ChunkSource.GetStartedInstances(captures).Select(ChunkSource.ToListedTable));
             // Store the position before the first row. After a crash, changes to the rows that were already delivered
             // must be replayed from this position.
