@@ -41,9 +41,9 @@ internal sealed class EarlyErasureCounts(KeyRegistry registry, TimeProvider time
         {
             return await _counts.GetAsync(kek, registry.CountEarlyErasuresAsync, cancellation).ConfigureAwait(false);
         }
-        catch (RegistryException)
+        catch (RegistryException e) when (e is { ErrorCode: 0, InnerException: null })
         {
-            // A proxy may refuse only this request. If the registry is down, fetching the key reports that.
+            // A proxy may refuse only this request. An outage must not pause the check, so it fails the write.
             return null;
         }
     }
