@@ -132,7 +132,9 @@ public sealed class CertificateStores
         try
         {
             var loaded = LoadCertificates();
-            if (loaded.Revoked.HasDamagedList && !_current.Revoked.HasDamagedList)
+            var hasNewDamage =
+                !_current.Revoked.HasDamagedList || loaded.Revoked.Lists.Count < _current.Revoked.Lists.Count;
+            if (loaded.Revoked.HasDamagedList && hasNewDamage)
             {
                 // A half-written list must not make revoked certificates valid again.
                 return DescribeDamagedList();
