@@ -41,7 +41,9 @@ internal static class Levels
         return state.FindNearestSetting(subject, level => state.Modes.GetValueOrDefault(level)?.Mode) ?? ReadWrite;
     }
 
-    /// <summary>Takes each setting from the nearest level that has it. An alias is never inherited.</summary>
+    /// <summary>
+    /// Takes each setting from the nearest level that has it. An alias and an accepted version are never inherited.
+    /// </summary>
     public static SubjectConfig GetEffectiveConfig(RegistryState state, string? subject)
     {
         List<SubjectConfig> levels =
@@ -56,7 +58,7 @@ internal static class Levels
             Normalize = FindNearest(config => config.Normalize),
             ValidateFields = FindNearest(config => config.ValidateFields),
             ValidateRules = FindNearest(config => config.ValidateRules),
-            AcceptedVersion = FindNearest(config => config.AcceptedVersion),
+            AcceptedVersion = state.Configs.GetValueOrDefault(subject ?? "")?.AcceptedVersion,
             CompatibilityLevel = FindNearest(config => config.CompatibilityLevel) ?? Compatibility.Backward,
             CompatibilityGroup = FindNearest(config => config.CompatibilityGroup),
             CompatibilityPolicy = FindNearest(config => config.CompatibilityPolicy),
