@@ -285,7 +285,8 @@ internal sealed class ConsumerSession<TKey, TValue> : ILeaseCommitter, IDrainabl
             && _consumer.FindStartCommit(lease.Partition) is { Metadata: SplitRecord.CommitMetadata } start)
         {
             // The wait is short, because it also delays the program once it is corrected.
-            lease.SplitRecord ??= new SplitRecord(start.Offset, _settings.ExplicitRevokeTimeout ?? MaxIdleWait);
+            var wait = _settings.ExplicitRevokeTimeout is { Ticks: >= 0 } finite ? finite : MaxIdleWait;
+            lease.SplitRecord ??= new SplitRecord(start.Offset, wait);
         }
     }
 
