@@ -14,6 +14,9 @@ internal sealed class PatternSearch(string text, PatternTree tree, CancellationT
     /// <summary>The limit for one match. It is about a second's work, and the same on each node.</summary>
     private const long MaxSteps = 20_000_000;
 
+    /// <summary>Added to the limit, so that an ordinary pattern matches a text of any length.</summary>
+    private const long StepsPerCharacter = 32;
+
     /// <summary>Covers a position in the growing sets and lists of a few nodes.</summary>
     private const int BytesPerPosition = 64;
 
@@ -64,7 +67,7 @@ internal sealed class PatternSearch(string text, PatternTree tree, CancellationT
     {
         cancellation.ThrowIfCancellationRequested();
         _steps += count;
-        if (_steps > MaxSteps)
+        if (_steps > MaxSteps + (StepsPerCharacter * text.Length))
         {
             throw new RegexMatchTimeoutException();
         }
