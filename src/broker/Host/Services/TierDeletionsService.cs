@@ -121,6 +121,7 @@ internal sealed partial class TierDeletionsService(
 
     [LoggerMessage(
         Level = LogLevel.Warning,
-        Message = "{Path} cannot be updated, so a restart may leave objects of deleted topics in tiered storage: {Reason}")]
+        Message = "{Path} cannot be updated, so a restart may leave objects of deleted topics in tiered storage: "
+            + "{Reason}")]
     private static partial void NotUpdated(ILogger log, string path, string reason);
 }

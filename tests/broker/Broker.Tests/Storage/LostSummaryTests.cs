@@ -40,7 +40,8 @@ public sealed class LostSummaryTests : IDiskErrorSink
         Assert.InRange(directory.Logs[Orders].Recovery.SegmentsChecked, 0, 1);
     }
 
-    public void DiskFailed(string logDirectory, Exception error) => Assert.Fail($"{logDirectory}: {error}");
+    void IDiskErrorSink.DiskFailed(string logDirectory, Exception error) =>
+        Assert.Fail($"{logDirectory}: {error}");
 
     /// <returns>The log's folder.</returns>
     private string WriteAbortedTransaction(bool isSealed)
