@@ -41,12 +41,12 @@ internal sealed class EarlyErasureCounts(KeyRegistry registry, TimeProvider time
         {
             return await _counts.GetAsync(kek, registry.CountEarlyErasuresAsync, cancellation).ConfigureAwait(false);
         }
-        catch (RegistryException e) when (IsRefusalOfProxy(e) || _pausedAt.ContainsKey(kek))
+        catch (RegistryException e) when (IsRejectedByProxy(e) || _pausedAt.ContainsKey(kek))
         {
             // An outage must not begin a pause. It may prolong one, or it would stop writers that have their keys.
             return null;
         }
     }
 
-    private static bool IsRefusalOfProxy(RegistryException error) => error is { ErrorCode: 0, InnerException: null };
+    private static bool IsRejectedByProxy(RegistryException error) => error is { ErrorCode: 0, InnerException: null };
 }
