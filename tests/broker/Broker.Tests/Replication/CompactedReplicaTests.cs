@@ -138,15 +138,16 @@ public sealed class CompactedReplicaTests
         Assert.Equal([("alice", "old"), ("bob", "here")], Read(log));
     }
 
-    internal static TestCluster Start(int seed = 1, int maxLagMs = 600_000) => TestCluster.Start(seed: seed, settings:
-    [
-        ("log.cleanup.policy", "compact"),
-        ("log.cleaner.delete.retention.ms", "0"),
-        ("log.cleaner.min.cleanable.ratio", "0"),
-        ("log.cleaner.backoff.ms", "5"),
-        ("log.segment.delete.delay.ms", "0"),
-        ("replica.lag.time.max.ms", $"{maxLagMs}"),
-    ]);
+    internal static TestCluster Start(int seed = 1, int maxLagMs = 600_000, bool keepsEligibleLeaders = false) =>
+        TestCluster.Start(seed: seed, keepsEligibleLeaders: keepsEligibleLeaders, settings:
+        [
+            ("log.cleanup.policy", "compact"),
+            ("log.cleaner.delete.retention.ms", "0"),
+            ("log.cleaner.min.cleanable.ratio", "0"),
+            ("log.cleaner.backoff.ms", "5"),
+            ("log.segment.delete.delay.ms", "0"),
+            ("replica.lag.time.max.ms", $"{maxLagMs}"),
+        ]);
 
     /// <summary>Creates a one-record batch, padded so that five batches fill a segment.</summary>
     internal static byte[] Batch(string key, string? value)

@@ -85,6 +85,28 @@ public sealed class UnfinishedCopyTests
         Assert.Same(firstSegment, copy.Segments.All[0]);
     }
 
+    [Fact]
+    public async Task A_copy_that_is_an_eligible_leader_replica_keeps_its_records()
+    {
+        await using var cluster = Start(keepsEligibleLeaders: true);
+        await CompactWithoutBroker2Async(cluster, isolatesBroker3: false);
+        var copy = await CopyFirstSegmentAsync(cluster);
+        var firstSegment = copy.Segments.All[0];
+        cluster.Controller.Elect(Orders, 2, unclean: true);
+        await HealWhenLeaderIsKnownAsync(cluster, leader: 2);
+
+        cluster.Controller.Configure(Orders.Topic, "min.insync.replicas", "3");
+        cluster.Network.Isolate(2, [1, 3]);
+        cluster.Controller.Elect(Orders, 3);
+        cluster.Controller.Fence(2);
+        cluster.Controller.Unfence(2);
+        Assert.Contains(2, cluster.Controller.Find(Orders).EligibleLeaderReplicas);
+        await HealWhenLeaderIsKnownAsync(cluster, leader: 3);
+        await cluster.AppendAsync(Orders, Batch("bob", "here"));
+
+        Assert.Same(firstSegment, copy.Segments.All[0]);
+    }
+
     private static async Task CompactWithoutBroker2Async(TestCluster cluster, bool isolatesBroker3)
     {
         cluster.Controller.Configure(Orders.Topic, "min.insync.replicas", "1");
