@@ -94,6 +94,17 @@ public sealed class Replica(ReplicaId id, TopicPartition topicPartition, Log log
     }
 
     /// <summary>
+    /// The position from which an empty log without epochs fetches, if it starts above its leader's and may be elected.
+    /// Moving its end back would give old offsets to new records. The position has an assumed last epoch, because the
+    /// leader ignores progress above its log start unless the fetch has one.
+    /// </summary>
+    internal FetchPosition? KeptPosition
+    {
+        get => Volatile.Read(ref field);
+        set => Volatile.Write(ref field, value);
+    }
+
+    /// <summary>
     /// True while this follower copies nothing because its disk is short of space. Consumers that have read all its
     /// records must not wait here, because no more will come.
     /// </summary>
@@ -219,6 +230,14 @@ public sealed class Replica(ReplicaId id, TopicPartition topicPartition, Log log
         // Read the log end offset first. If read after the history, it could belong to an epoch that the history lacks.
         var logEndOffset = Log.LogEndOffset;
         return History.Epochs.EndOf(epoch, logEndOffset);
+    }
+
+    /// <returns><see cref="KeptPosition"/> if it stands for this position of a log without epochs; else null.</returns>
+    internal FetchPosition? FindKeptPosition(FetchPosition position)
+    {
+        var kept = KeptPosition;
+        var isSameEnd = kept?.LeaderEpoch == position.LeaderEpoch && kept.Offset == position.Offset;
+        return isSameEnd && History.Epochs.Latest is null ? kept : null;
     }
 
     /// <summary>Sets whether <see cref="ActiveReplicas"/> holds this replica, and returns the former value.</summary>

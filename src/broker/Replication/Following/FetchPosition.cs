@@ -8,7 +8,8 @@ namespace Milena.Replication;
 /// </param>
 /// <param name="Offset">The log end offset.</param>
 /// <param name="LastEpoch">
-/// The epoch of the last batch; -1 in an empty log. The leader uses it to detect that the logs diverge.
+/// The epoch of the last batch, by which the leader detects that the logs diverge. A log without epochs has -1, except
+/// at <see cref="Replica.KeptPosition"/>.
 /// </param>
 public sealed record FetchPosition(int LeaderEpoch, long Offset, int LastEpoch)
 {

@@ -360,7 +360,7 @@ internal sealed class ReplicaFetcher
             return new ReplicaActor.Truncate(position, data.DivergingEpoch.Epoch, data.DivergingEpoch.EndOffset, reply);
         }
 
-        if (FollowerAppends.StartsAboveLeader(replica, data.LogStartOffset))
+        if (FollowerAppends.StartsAboveLeader(replica, position, data.LogStartOffset))
         {
             return new ReplicaActor.StartOver(position, data.LogStartOffset, reply);
         }

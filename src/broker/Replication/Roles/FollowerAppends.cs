@@ -17,13 +17,22 @@ internal sealed class FollowerAppends(
     ReplicaRetention retention,
     ILoggingAdapter logger)
 {
+    /// <summary>In which leader epoch, and at which offset, this actor has last started its log over.</summary>
+    private EpochStart? _lastStartOver;
+
     /// <summary>
     /// Whether an empty log without leader epochs starts above the leader's log start offset, and so would miss
     /// records. An empty log that knows its last epoch is different: it had those records and deleted them before its
     /// leader did. It continues, and its end must not move back, because the leader may already count it as in sync.
+    /// The same holds at <see cref="Replica.KeptPosition"/>.
     /// </summary>
-    public static bool StartsAboveLeader(Replica replica, long leaderLogStartOffset)
+    public static bool StartsAboveLeader(Replica replica, FetchPosition position, long leaderLogStartOffset)
     {
+        if (replica.FindKeptPosition(position) is not null)
+        {
+            return false;
+        }
+
         var history = replica.History;
         var isEmptyWithoutEpochs = history is { Epochs.Latest: null }
             && history.LogStartOffset == replica.Log.LogEndOffset;
@@ -77,13 +86,18 @@ internal sealed class FollowerAppends(
     public Task OnStartOverAsync(StartOver start) => ChangeLogUnlessStaleAsync(start.At, start.Reply, async () =>
     {
         var leaderStart = start.LeaderLogStartOffset;
-        var missesEarlierRecords = IsOutOfSync() && StartsAboveLeader(replica, leaderStart);
-        if (leaderStart > replica.Log.LogEndOffset || missesEarlierRecords)
+        var startsAboveLeader = StartsAboveLeader(replica, start.At, leaderStart);
+        if (startsAboveLeader && MayBeElected())
+        {
+            replica.KeptPosition = start.At with { LastEpoch = AssumeLastEpoch(start.At) };
+        }
+        else if (startsAboveLeader || leaderStart > replica.Log.LogEndOffset)
         {
             logger.Warning(
                 "{0}: the leader of epoch {1} starts at {2}, outside this log, which ends at {3} and starts over there",
                 replica.TopicPartition, start.At.LeaderEpoch, leaderStart, replica.Log.LogEndOffset);
             await retention.TruncateAsync(log => log.TruncateFullyAndStartAt(leaderStart));
+            _lastStartOver = new EpochStart(start.At.LeaderEpoch, leaderStart);
         }
     });
 
@@ -103,8 +117,17 @@ internal sealed class FollowerAppends(
         host.Fetchers.ReportLogStart(replica);
     });
 
-    private bool IsOutOfSync() =>
-        host.Metadata.RegistrationOf(replica.Id) is { } registration && !registration.Isr.Contains(replica.Id.BrokerId);
+    /// <summary>
+    /// The latest epoch that can have written below the end of an empty log. If a later epoch began below that end,
+    /// the leader tells this follower to truncate there.
+    /// </summary>
+    private int AssumeLastEpoch(FetchPosition position)
+    {
+        var previousEpoch = position.LeaderEpoch - 1;
+        return _lastStartOver is { } start && start.StartOffset == position.Offset
+            ? Math.Min(start.Epoch, previousEpoch)
+            : previousEpoch;
+    }
 
     private bool MayBeElected() =>
         host.Metadata.RegistrationOf(replica.Id) is not { } registration
@@ -228,6 +251,11 @@ internal sealed class FollowerAppends(
 
     private Task TruncateWhereLogsDivergeAsync(Truncate truncate)
     {
+        if (truncate.At == replica.KeptPosition)
+        {
+            replica.KeptPosition = truncate.At with { LastEpoch = truncate.Epoch };
+        }
+
         var offset = Math.Clamp(FindDivergingOffset(truncate), 0, replica.Log.LogEndOffset);
         return TruncateToAsync(offset, truncate.At.LeaderEpoch);
     }
@@ -255,6 +283,7 @@ internal sealed class FollowerAppends(
         var log = replica.Log;
         var end = log.LogEndOffset;
         var highWatermark = log.HighWatermark;
+        var hasOnlyStartedOver = log.LogStartOffset == end && replica.History.Epochs.Latest is null;
         if (offset == end)
         {
             // No records are removed, only leader epochs that have none.
@@ -292,7 +321,7 @@ internal sealed class FollowerAppends(
                 replica.TopicPartition, log.LogEndOffset, leaderEpoch);
         }
 
-        if (log.LogEndOffset < highWatermark && !isFailback)
+        if (log.LogEndOffset < highWatermark && !isFailback && !hasOnlyStartedOver)
         {
             // This happens only after an unclean election, or if too many in-sync replicas lost unflushed records.
             // Follow the leader anyway: the controller has chosen it, and a replica that kept the lost records could

@@ -41,7 +41,8 @@ internal sealed class FollowerRole(ReplicaHost host, Replica replica, ReplicaRol
                 return FetchPosition.Probe(role.Epoch, compaction.Epoch);
             }
 
-            return new FetchPosition(role.Epoch, end, lastEpoch);
+            var position = new FetchPosition(role.Epoch, end, lastEpoch);
+            return replica.FindKeptPosition(position) ?? position;
         }
     }
 

@@ -41,6 +41,96 @@ public sealed class FollowerRetentionTests
         Assert.Equal(1, cluster.Nodes[3].Find(Orders)!.Log.LogStartOffset);
     }
 
+    [Theory]
+    [InlineData(1)]
+    [InlineData(3)]
+    public async Task An_in_sync_follower_that_joined_empty_replicates_from_a_leader_with_older_records(int elections)
+    {
+        await using var cluster = await StartWithEmptyFollowerAsync();
+        // These epochs have no records, so the log of broker 2 lacks them.
+        for (var election = 1; election < elections; election++)
+        {
+            cluster.Controller.Elect(Orders, 1);
+        }
+
+        cluster.Controller.Elect(Orders, 2);
+        await cluster.WhenAsync("broker 1 follows", () => cluster.Nodes[1].Find(Orders)!.Leadership.Leader == 2);
+        cluster.Network.HealAll();
+
+        Assert.Equal(1, (await cluster.AppendAsync(Orders, Batches.Plain())).BaseOffset);
+        Assert.Equal(2, cluster.Nodes[3].Find(Orders)!.Log.LogEndOffset);
+    }
+
+    /// <summary>If it were elected after a rewind, offsets that consumers have passed would get new records.</summary>
+    [Fact]
+    public async Task An_eligible_leader_replica_that_joined_empty_does_not_rewind_its_log()
+    {
+        await using var cluster = await StartWithEmptyFollowerAsync();
+        cluster.Network.Cut(2, 3);
+        cluster.Controller.Elect(Orders, 2);
+        cluster.Controller.Fence(1);
+        cluster.Controller.Fence(3);
+        Assert.Contains(3, cluster.Controller.Find(Orders).EligibleLeaderReplicas);
+        await cluster.WhenAsync("broker 3 follows", () => cluster.Nodes[3].Find(Orders)!.Leadership.Leader == 2);
+
+        cluster.Controller.Unfence(3);
+        cluster.Network.HealAll();
+
+        await cluster.WhenAsync("broker 3 is in sync", () => cluster.Controller.Find(Orders).Isr.Contains(3));
+        Assert.Equal(1, cluster.Nodes[3].Find(Orders)!.Log.LogStartOffset);
+    }
+
+    /// <summary>
+    /// The start-over stands for a mirror's leader, which moves its log forward without waiting for its followers.
+    /// </summary>
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public async Task An_empty_in_sync_follower_copies_what_the_next_leader_wrote_below_its_end(bool electsAgain)
+    {
+        await using var cluster = await StartWithOldRecordAsync();
+        cluster.Network.Isolate(3, [1, 2]);
+        var follower = cluster.Nodes[3].Find(Orders)!;
+        var restarted = new TaskCompletionSource<FollowResult>();
+        var position = new FetchPosition(LeaderEpoch: 0, Offset: 1, LastEpoch: 0);
+        follower.Actor.Tell(new ReplicaActor.StartOver(position, 2, restarted), ActorRefs.NoSender);
+        Assert.Equal(2, (await restarted.Task).Next?.Offset);
+
+        cluster.Controller.Elect(Orders, 2);
+        var append = cluster.AppendAsync(Orders, Batches.Plain());
+        await cluster.WhenAsync("broker 2 has appended", () => cluster.Nodes[2].Find(Orders)!.Log.LogEndOffset == 2);
+        if (electsAgain)
+        {
+            cluster.Controller.Elect(Orders, 2);
+        }
+
+        var epoch = cluster.Controller.Find(Orders).LeaderEpoch;
+        await cluster.WhenAsync("broker 3 follows", () => follower.Leadership.Epoch == epoch);
+        cluster.Network.HealAll();
+
+        var appended = await append;
+        Assert.InRange(follower.Log.LogStartOffset, 0, 1);
+        Assert.True(follower.Log.LogEndOffset > appended.BaseOffset);
+    }
+
+    /// <summary>
+    /// Broker 3 joins the ISR after broker 1 has deleted the only record, so it knows no leader epoch. Broker 2 is cut
+    /// off from broker 1, and still has that record.
+    /// </summary>
+    private static async Task<TestCluster> StartWithEmptyFollowerAsync()
+    {
+        var cluster = TestCluster.Start(keepsEligibleLeaders: true);
+        await cluster.WaitUntilInSyncAsync(Orders);
+        await cluster.StopAsync(3);
+        await cluster.AppendAsync(Orders, Batches.Plain());
+        cluster.Network.Cut(1, 2);
+        await ExpireAsync(cluster, 1);
+        cluster.StartNode(3);
+        await cluster.WhenAsync("broker 3 is in sync", () => cluster.Controller.Find(Orders).Isr.Contains(3));
+        Assert.Equal(0, cluster.Nodes[2].Find(Orders)!.Log.LogStartOffset);
+        return cluster;
+    }
+
     private static async Task<TestCluster> StartWithOldRecordAsync()
     {
         var cluster = TestCluster.Start();
