@@ -211,7 +211,7 @@ public sealed record StreamsOptions
     /// <summary>Checks the partitions of the keys that the application reads; null to check none.</summary>
     internal PlacementEvidence? Placement { get; init; }
 
-    /// <summary>Returns an entry without spaces, which each task commits with its offsets if it fits.</summary>
+    /// <summary>Returns an entry without spaces, which each task commits with its first partition if it fits.</summary>
     internal Func<string?>? FormatCommitEntry { get; init; }
 
     /// <summary>
