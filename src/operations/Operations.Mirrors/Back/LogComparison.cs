@@ -33,17 +33,24 @@ internal sealed class LogComparison(PartitionLink source, PartitionLink own, lon
     /// Whether the cutover was forced, and so may have written the markers itself. An offset that the source has
     /// compacted away then counts as a mismatch, because its content is unknown.
     /// </param>
-    /// <returns>Null if the source has them all.</returns>
+    /// <returns>An offset below which both logs have ended the same transactions; null if the source has all.</returns>
     public async Task<long?> FindMissingAbortAsync(
         long switchOffset, long sourceEnd, bool isForced, CancellationToken cancellation)
     {
         var markers = await ReadAbortMarkersBeforeAsync(switchOffset, cancellation);
         var unmatchedProducers = markers.ConvertAll(marker => marker.ProducerId);
+        var abortedInOneLog = new HashSet<long>();
+        var commonEnd = switchOffset;
         foreach (var marker in markers)
         {
+            if (abortedInOneLog.Count == 0)
+            {
+                commonEnd = marker.BaseOffset;
+            }
+
             if (marker.BaseOffset >= sourceEnd)
             {
-                return marker.BaseOffset;
+                return commonEnd;
             }
 
             var sourceBatch = await source.FindBatchAtAsync(marker.BaseOffset, cancellation);
@@ -51,7 +58,7 @@ internal sealed class LogComparison(PartitionLink source, PartitionLink own, lon
             {
                 if (isForced || sourceBatch?.Header.RecordCount > 0)
                 {
-                    return marker.BaseOffset;
+                    return commonEnd;
                 }
 
                 continue;
@@ -59,10 +66,14 @@ internal sealed class LogComparison(PartitionLink source, PartitionLink own, lon
 
             // The markers may come in any order. One that an earlier failback has replayed has another producer at the
             // source, which does not know ours.
-            var isMatched = unmatchedProducers.Remove(sourceMarker.Header.ProducerId);
-            if (isForced && !isMatched && await source.KnowsProducerAsync(marker.ProducerId, cancellation))
+            if (unmatchedProducers.Remove(sourceMarker.Header.ProducerId))
             {
-                return marker.BaseOffset;
+                abortedInOneLog.SymmetricExceptWith([marker.ProducerId]);
+                abortedInOneLog.SymmetricExceptWith([sourceMarker.Header.ProducerId]);
+            }
+            else if (isForced && await source.KnowsProducerAsync(marker.ProducerId, cancellation))
+            {
+                return commonEnd;
             }
         }
 

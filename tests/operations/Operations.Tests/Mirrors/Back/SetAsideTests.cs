@@ -38,6 +38,35 @@ public sealed class SetAsideTests(TwoClusters clusters) : IAsyncLifetime
     public Task After_a_failover_with_loss_each_committed_record_is_in_the_topic_or_set_aside(int seed) =>
         VerifyFailoverWithLossAsync(clusters.Source, new Random(seed), replicas: 1);
 
+    /// <summary>The cutover aborts both transactions, so one of the cases has its markers in another order.</summary>
+    [Theory]
+    [InlineData(0, 1)]
+    [InlineData(1, 0)]
+    public async Task A_transaction_that_the_source_commits_after_aborting_another_is_set_aside(
+        int aborted, int committed)
+    {
+        await Source.Admin.CreateTopicAsync(_name, 1);
+        await clusters.StartAsync(_name, _name);
+        await using var first = Source.CreateProducer(new() { TransactionalId = $"{_name}-0" });
+        await using var second = Source.CreateProducer(new() { TransactionalId = $"{_name}-1" });
+        Transaction[] transactions = [await first.BeginTransactionAsync(), await second.BeginTransactionAsync()];
+        await Backlogs.SendAsync(first, _name, "0");
+        await Backlogs.SendAsync(second, _name, "1");
+        await clusters.Target.WhenCopiedAsync(_name, 2);
+        await Target.Admin.SwitchMirrorAsync(_name, [_name], now: true, Wait.Timeout);
+        await transactions[aborted].AbortAsync();
+        await clusters.Source.WhenLeaderHasAsync(_name, leader => leader.HighWatermark == 3);
+        await transactions[committed].CommitAsync();
+        await Backlogs.WriteFinalRecordAsync(Source, _name);
+        await Backlogs.WriteFinalRecordAsync(Target, _name);
+
+        var saved = await SetAsideAsync();
+        await FinishFailbackAsync();
+
+        Assert.Equal([$"{committed}", "last"], saved.Select(line => line.Split(' ')[0]));
+        await Backlogs.AssertSameAsync(Target, Source, _name);
+    }
+
     [SkippableFact]
     public async Task All_replicas_of_the_source_drop_the_records_that_are_set_aside()
     {
