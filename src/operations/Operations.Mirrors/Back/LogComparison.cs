@@ -3,17 +3,21 @@ using Milena.Model;
 namespace Milena.Operations.Mirrors.Back;
 
 /// <summary>Compares both clusters' copies of a partition just below an offset up to which they should agree.</summary>
-/// <param name="first">The lowest offset that both clusters still have.</param>
-internal sealed class LogComparison(PartitionLink source, PartitionLink own, long first)
+internal sealed class LogComparison(PartitionLink source, PartitionLink own, FailbackRound round)
 {
     /// <summary>How many markers are passed in the search for the source's last records.</summary>
     private const int MaxSkippedBatches = 16;
+
+    private long SourceStart => round.Source.GetStartOffset(source.Name);
+
+    /// <summary>The lowest offset that both clusters still have.</summary>
+    private long First => Math.Max(SourceStart, round.Local.GetStartOffset(own.Name));
 
     /// <summary>Whether the source's last batch of records below an offset has the records that are here.</summary>
     /// <remarks>A log that has lost its end has other records from there on, so the last batch shows a loss.</remarks>
     public async Task<bool> HaveSameLastRecordsAsync(long end, CancellationToken cancellation)
     {
-        for (var offset = end - 1; offset >= Math.Max(first, end - MaxSkippedBatches); offset--)
+        for (var offset = end - 1; offset >= Math.Max(First, end - MaxSkippedBatches); offset--)
         {
             if (await source.FindBatchAtAsync(offset, cancellation) is { Header.IsControl: false } sourceBatch)
             {
@@ -71,7 +75,7 @@ internal sealed class LogComparison(PartitionLink source, PartitionLink own, lon
                 abortedInOneLog.SymmetricExceptWith([marker.ProducerId]);
                 abortedInOneLog.SymmetricExceptWith([sourceMarker.Header.ProducerId]);
             }
-            else if (isForced && await source.KnowsProducerAsync(marker.ProducerId, cancellation))
+            else if (isForced && await HasBegunAtSourceAsync(marker, cancellation))
             {
                 return commonEnd;
             }
@@ -80,10 +84,34 @@ internal sealed class LogComparison(PartitionLink source, PartitionLink own, lon
         return null;
     }
 
+    /// <summary>Whether the abort markers just below an offset may be only the rest of those that were here.</summary>
+    public async Task<bool> MayLackAbortMarkersAsync(long end, CancellationToken cancellation)
+    {
+        var markers = await ReadAbortMarkersBeforeAsync(end, cancellation);
+        return end - markers.Count <= First;
+    }
+
+    /// <summary>Whether the transaction that a local marker aborts has its own producer at the source.</summary>
+    /// <remarks>The source forgets idle producers, and deletes old records, so either evidence counts.</remarks>
+    private async Task<bool> HasBegunAtSourceAsync(RecordBatchHeader marker, CancellationToken cancellation)
+    {
+        var starts = await own.FindAbortedTransactionsAtAsync(marker.BaseOffset, cancellation);
+        if (starts.TryGetValue(marker.ProducerId, out var start) && start >= SourceStart)
+        {
+            var firstBatch = await source.FindBatchAtAsync(start, cancellation);
+            if (firstBatch?.Header.ProducerId == marker.ProducerId)
+            {
+                return true;
+            }
+        }
+
+        return await source.KnowsProducerAsync(marker.ProducerId, cancellation);
+    }
+
     private async Task<List<RecordBatchHeader>> ReadAbortMarkersBeforeAsync(long end, CancellationToken cancellation)
     {
         List<RecordBatchHeader> markers = [];
-        for (var offset = end - 1; offset >= first; offset--)
+        for (var offset = end - 1; offset >= First; offset--)
         {
             if (await own.FindBatchAtAsync(offset, cancellation) is not { Outcome: ControlRecordType.Abort } marker)
             {

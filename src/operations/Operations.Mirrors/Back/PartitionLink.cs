@@ -31,6 +31,8 @@ internal sealed class PartitionLink(MilenaClient client, TopicDescription topic,
     /// <summary>The last Produce version that does not require a new epoch for each transaction (KIP-890).</summary>
     private const short LastProduceWithoutEpochs = 11;
 
+    private static readonly TimeSpan StoredRecordsWait = TimeSpan.FromSeconds(30);
+
     /// <summary>Cached, because asking an older broker's connection costs an exception.</summary>
     private bool? _isMilenaAfter040;
 
@@ -94,6 +96,39 @@ internal sealed class PartitionLink(MilenaClient client, TopicDescription topic,
             data => (data.AbortedTransactions ?? []).Where(aborted => aborted.FirstOffset < offset)
                 .ToDictionary(aborted => aborted.ProducerId, aborted => aborted.FirstOffset),
             cancellation);
+
+    /// <summary>By producer id, the first offsets of all transactions that were open at an offset.</summary>
+    /// <remarks>Reads the whole log up to that offset.</remarks>
+    public async Task<Dictionary<long, long>> ScanForOpenTransactionsAsync(
+        long logStart, long offset, CancellationToken cancellation)
+    {
+        var starts = new Dictionary<long, long>();
+        for (var next = logStart; next < offset;)
+        {
+            var batches = await FetchAsync(next, TimeSpan.Zero, cancellation);
+            if (batches.Count == 0)
+            {
+                throw new ClientException(ErrorCode.OffsetNotAvailable, $"{Name} cannot be read at offset {next}.");
+            }
+
+            var headers = batches.Select(batch => batch.Header);
+            foreach (var header in headers.TakeWhile(header => header.BaseOffset < offset))
+            {
+                if (header.IsControl)
+                {
+                    starts.Remove(header.ProducerId);
+                }
+                else if (header.IsTransactional)
+                {
+                    starts.TryAdd(header.ProducerId, header.BaseOffset);
+                }
+            }
+
+            next = batches[^1].Header.NextOffset;
+        }
+
+        return starts;
+    }
 
     public async Task<bool> KnowsProducerAsync(long producerId, CancellationToken cancellation)
     {
@@ -263,6 +298,26 @@ internal sealed class PartitionLink(MilenaClient client, TopicDescription topic,
         if (data is null || error != ErrorCode.None)
         {
             throw new ClientException(error, $"{Name} cannot be read at offset {offset}: {error}.");
+        }
+
+        var readableEnd = readCommitted ? data.LastStableOffset : data.HighWatermark;
+        if (data.Records.Length > 0 || offset >= readableEnd)
+        {
+            return read(data);
+        }
+
+        // A broker returns nothing while it loads tiered records or throttles the client. That must not pass for
+        // records that are gone.
+        if (wait == TimeSpan.Zero)
+        {
+            return await FetchAsync(offset, StoredRecordsWait, readCommitted, read, cancellation);
+        }
+
+        // Only other brokers may have compacted away all batches up to the end.
+        var connection = await Cluster.ConnectAsync(Leader, ConnectionUse.Calls, cancellation, lane);
+        if (IsMilenaAfter040(connection))
+        {
+            throw new ClientException(ErrorCode.OffsetNotAvailable, $"{Name} has not sent its records at {offset}.");
         }
 
         return read(data);

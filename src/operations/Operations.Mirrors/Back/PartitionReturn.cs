@@ -183,10 +183,8 @@ internal sealed class PartitionReturn(
         _lastComparison = position;
     }
 
-    private LogComparison CreateComparison(FailbackRound round, int lane) => new(
-        round.Source.CreateLink(name, lane),
-        round.Local.CreateLink(name, lane),
-        first: Math.Max(round.Source.GetStartOffset(name), round.Local.GetStartOffset(name)));
+    private LogComparison CreateComparison(FailbackRound round, int lane) =>
+        new(round.Source.CreateLink(name, lane), round.Local.CreateLink(name, lane), round);
 
     private async Task<SourceTail> CreateTailAsync(FailbackRound round, int lane, CancellationToken cancellation)
     {

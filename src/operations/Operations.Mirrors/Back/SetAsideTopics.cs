@@ -38,12 +38,8 @@ internal sealed class SetAsideTopics(MirrorTopic topic)
         int partition, PartitionTruncation tail, FailbackRound round, int lane, CancellationToken cancellation)
     {
         var name = new TopicPartition(topic.Name, partition);
-
-        // An application may have purged this part of its repartition topic here.
-        var transactionStarts = tail.Offset < round.Local.GetStartOffset(name)
-            ? []
-            : await round.Local.CreateLink(name, lane).FindAbortedTransactionsAtAsync(tail.Offset, cancellation);
         var source = round.Source.CreateLink(name, lane, tail.LeaderEpoch);
+        var transactionStarts = await FindOpenTransactionsAsync(source, tail.Offset, round, cancellation);
         var progressKey = (partition, tail.LeaderEpoch, tail.Offset);
         var first = transactionStarts.Values.Append(tail.Offset).Min();
         var offset = Math.Max(_savedEnds.GetValueOrDefault(progressKey, first), round.Source.GetStartOffset(name));
@@ -93,6 +89,26 @@ internal sealed class SetAsideTopics(MirrorTopic topic)
         return list.Length == 0
             ? "The source had no extra records."
             : $"The source's extra records are in this cluster's '{list}'.";
+    }
+
+    /// <summary>By producer id, the first offsets of the source's transactions that a truncation aborts.</summary>
+    /// <remarks>
+    /// The cutover has aborted the same ones here, so the local log knows them without a scan, unless retention or
+    /// compaction may have removed its evidence.
+    /// </remarks>
+    private static async Task<Dictionary<long, long>> FindOpenTransactionsAsync(
+        PartitionLink source, long offset, FailbackRound round, CancellationToken cancellation)
+    {
+        var name = source.Name;
+        var own = round.Local.CreateLink(name, source.Lane);
+        var comparison = new LogComparison(source, own, round);
+        if (round.Local.HasPolicy(name.Topic, "compact")
+            || await comparison.MayLackAbortMarkersAsync(offset, cancellation))
+        {
+            return await source.ScanForOpenTransactionsAsync(round.Source.GetStartOffset(name), offset, cancellation);
+        }
+
+        return await own.FindAbortedTransactionsAtAsync(offset, cancellation);
     }
 
     private static string CreateName(MirrorTopic topic)

@@ -67,6 +67,30 @@ public sealed class SetAsideTests(TwoClusters clusters) : IAsyncLifetime
         await Backlogs.AssertSameAsync(Target, Source, _name);
     }
 
+    [Fact]
+    public async Task A_committed_transaction_is_saved_although_this_cluster_has_deleted_its_abort_marker()
+    {
+        await Source.Admin.CreateTopicAsync(_name, 1);
+        await clusters.StartAsync(_name, _name);
+        await using var producer = Source.CreateProducer(new() { TransactionalId = _name });
+        var transaction = await producer.BeginTransactionAsync();
+        await Backlogs.SendAsync(producer, _name, "committed");
+        await clusters.Target.WhenCopiedAsync(_name, 1);
+        await Target.Admin.SwitchMirrorAsync(_name, [_name], now: true, Wait.Timeout);
+        await Backlogs.SendAsync(Source.Producer, _name, "between");
+        await transaction.CommitAsync();
+        await Backlogs.WriteFinalRecordAsync(Source, _name);
+        await Backlogs.WriteFinalRecordAsync(Target, _name);
+        await Target.Admin.DeleteRecordsAsync(Partition, before: 2);
+
+        // The source's new abort marker takes the offset of a local record, so the logs cannot become equal.
+        var error = await Assert.ThrowsAsync<MirrorRejectedException>(SetAsideAsync);
+
+        var savedTopic = error.Message.Split('\'').Last(part => part.StartsWith(_name, StringComparison.Ordinal));
+        var saved = await ReadCommittedAsync(Target, savedTopic);
+        Assert.Equal(["committed", "last"], saved.Select(line => line.Split(' ')[0]));
+    }
+
     [SkippableFact]
     public async Task All_replicas_of_the_source_drop_the_records_that_are_set_aside()
     {
