@@ -50,6 +50,26 @@ public sealed class SnapshotMigrationTests(DatabaseServers servers)
     }
 
     [SkippableFact]
+    public async Task A_restart_after_a_snapshot_that_skipped_every_table_still_reads_them()
+    {
+        await using var database = new CapturedDatabase(servers, ("max.batch.size", "1"));
+        database.Run("CREATE TABLE t (id INT PRIMARY KEY, n INT)", "INSERT INTO t VALUES (1, 3)");
+        await database.StartAsync();
+        await PollLoop.RunAsync(() => database.TakeAsync(), records => records.Count > 0, () => database.Notes.Values);
+        database.Run("VACUUM FULL t");
+
+        // An open transaction delays the incremental snapshot, so the stream is idle.
+        using var writer = database.Open();
+        CapturedDatabase.Run(writer, "BEGIN; SELECT txid_current()");
+        await database.WaitForOffsetAsync(offset => offset.GetValueOrDefault("last_snapshot_record") is not false);
+        CapturedDatabase.Run(writer, "COMMIT");
+        await database.RestartAsync();
+
+        var row = (Struct)Assert.Single(await database.ReadAsync(1)).Value!;
+        Assert.Equal(3, ((Struct)row["after"]!)["n"]);
+    }
+
+    [SkippableFact]
     public async Task The_changes_after_a_repeated_snapshot_do_not_undo_a_migration()
     {
         await using var database = new CapturedDatabase(servers, ("max.batch.size", "1"));

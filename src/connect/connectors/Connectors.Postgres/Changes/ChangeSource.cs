@@ -21,6 +21,9 @@ internal sealed class ChangeSource(
     private LogicalReplicationConnection? _replication;
     private ChangeStream? _stream;
 
+    /// <summary>The progress in the last record's offset. The task adds it to idle offsets too.</summary>
+    private SnapshotProgress.Stored? _returnedProgress = progress.Current;
+
     /// <summary>
     /// The earlier position from which changes are replayed after a repeated snapshot, or null to stream from the
     /// snapshot's position.
@@ -62,6 +65,16 @@ internal sealed class ChangeSource(
     /// <summary>Reads the records. The sequence ends only if changes are not read.</summary>
     public async IAsyncEnumerable<SourceRecord> ReadAsync([EnumeratorCancellation] CancellationToken cancellation)
     {
+        await foreach (var record in ReadSnapshotAndChangesAsync(cancellation))
+        {
+            _returnedProgress = progress.Current;
+            yield return record;
+        }
+    }
+
+    private async IAsyncEnumerable<SourceRecord> ReadSnapshotAndChangesAsync(
+        [EnumeratorCancellation] CancellationToken cancellation)
+    {
         _position = _stream?.Position ?? _position;
         _stream = null;
         await using (var connection = await server.OpenAsync(cancellation))
@@ -97,6 +110,12 @@ internal sealed class ChangeSource(
         if (!StreamsChanges)
         {
             yield break;
+        }
+
+        // A snapshot may have skipped altered tables without returning a row. An idle offset would count them as read.
+        if (progress.Current != _returnedProgress)
+        {
+            yield return SourceRecord.OfOffset(Partition, _position!.ToOffset());
         }
 
         _replication = await server.OpenReplicationAsync(cancellation);
