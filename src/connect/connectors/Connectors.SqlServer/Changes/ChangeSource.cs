@@ -149,9 +149,15 @@ internal sealed class ChangeSource(
         }
 
         _position = (_position ?? streamStart) with { IsInSnapshot = false };
-        yield return SourceRecord.OfOffset(_envelope.Partition, _position.ToOffset());
         await using var chunks = new ChunkSource(open, settings, _envelope, delivered: () => _stream!.Position.Commit);
         await using var incremental = new IncrementalSnapshot(settings, _envelope, context, progress, chunks);
+        if (settings.HasIncrementalSnapshots)
+        {
+            // No offset may pass the changes of an excluded table while that table counts as read.
+            progress.Update(await chunks.ListAsync(catalog, cancellation));
+        }
+
+        yield return SourceRecord.OfOffset(_envelope.Partition, _position.ToOffset());
         _stream = new ChangeStream(
             session, catalog, settings, _envelope, incremental, _position, _warnings, ReportUnreadTables);
         await foreach (var record in _stream.ReadAsync(cancellation))

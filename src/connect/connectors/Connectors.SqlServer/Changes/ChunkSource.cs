@@ -37,27 +37,31 @@ internal sealed class ChunkSource(OpenSession open, SqlServerSettings settings, 
         try
         {
             await using var session = await open(settings.Connection, cancellation);
-            var catalog = new Catalog(session, settings);
-            var tables = new List<ListedTable>();
-            var orders = new Dictionary<(int, string), string?>();
-            foreach (var instance in GetStartedInstances(await catalog.ListAsync(cancellation)))
-            {
-                if (!_keyOrders.TryGetValue((instance.Id, instance.Version), out var order))
-                {
-                    order = FindKeyOrder(await catalog.DescribeAsync(instance, isSnapshot: true, cancellation));
-                }
-
-                orders[(instance.Id, instance.Version)] = order;
-                tables.Add(ToListedTable(instance) with { KeyOrder = order });
-            }
-
-            _keyOrders = orders;
-            return tables;
+            return await ListAsync(new Catalog(session, settings), cancellation);
         }
         catch (Exception e) when (e is SqlException or RetriableException)
         {
             throw CreateDelayedException(e);
         }
+    }
+
+    public async Task<IReadOnlyList<ListedTable>> ListAsync(Catalog catalog, CancellationToken cancellation)
+    {
+        var tables = new List<ListedTable>();
+        var orders = new Dictionary<(int, string), string?>();
+        foreach (var instance in GetStartedInstances(await catalog.ListAsync(cancellation)))
+        {
+            if (!_keyOrders.TryGetValue((instance.Id, instance.Version), out var order))
+            {
+                order = FindKeyOrder(await catalog.DescribeAsync(instance, isSnapshot: true, cancellation));
+            }
+
+            orders[(instance.Id, instance.Version)] = order;
+            tables.Add(ToListedTable(instance) with { KeyOrder = order });
+        }
+
+        _keyOrders = orders;
+        return tables;
     }
 
     public async IAsyncEnumerable<SnapshotRow> ReadAsync(
