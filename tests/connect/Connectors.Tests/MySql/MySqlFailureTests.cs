@@ -78,9 +78,7 @@ public sealed class MySqlFailureTests
         db.Run(rotates ? "FLUSH BINARY LOGS" : "DO 0", "INSERT INTO t VALUES (1, 'a')");
         await db.ExpectAsync("c 1|a");
         await db.DisposeAsync();
-        // Binlog file timestamps have a resolution of one second.
-        var now = db.Query("SELECT UNIX_TIMESTAMP()");
-        Wait.Until(() => db.Query("SELECT UNIX_TIMESTAMP()") != now, () => "the next second");
+        WaitForNextSecond(db);
         db.Run((db.IsMariaDb ? "RESET MASTER" : "RESET BINARY LOGS AND GTIDS") + to, "DELETE FROM t");
         db.Run([.. Enumerable.Range(2, 9).Select(id => $"INSERT INTO t VALUES ({id}, 'new')")]);
 
@@ -108,6 +106,7 @@ public sealed class MySqlFailureTests
         await db.StartWithTableAsync();
         db.Run("INSERT INTO t VALUES (1, 'a')");
         await db.ExpectAsync("c 1|a");
+        WaitForNextSecond(db);
 
         db.Run([reset, .. Enumerable.Range(2, 9).Select(id => $"INSERT INTO t VALUES ({id}, 'new')")]);
 
@@ -125,5 +124,12 @@ public sealed class MySqlFailureTests
         db.Run("TRUNCATE SHOP.T");
 
         Assert.Equal("shop.shop.t", Assert.Single(await db.ExpectAsync("t ")).Topic);
+    }
+
+    /// <summary>A connector that reconnects tells binlog files apart by their creation times, in seconds.</summary>
+    private static void WaitForNextSecond(CapturedServer db)
+    {
+        var now = db.Query("SELECT UNIX_TIMESTAMP()");
+        Wait.Until(() => db.Query("SELECT UNIX_TIMESTAMP()") != now, () => "the next second");
     }
 }
