@@ -21,7 +21,8 @@ public sealed class PostgresToolTests(CatalogInTest catalog, RealPostgres real)
         const string Commands =
             "d dA dAc dAf dAo dAp da db dc dconfig dC dd dD ddp dE des det deu dew df dfa dfn dfp dft dfw dF dFd dFp dFt dg di dl "
             + "dL dm dn do dO dp dP dPi dPt dPn drds dRp dRs ds dt dT du dv dx dX dy l";
-        string[] endings = TestProfile.IsNightly ? ["", "+", "S", "S+", " users", "+ *s"] : ["S+ users*", ""];
+        string[] nightlyEndings = TestProfile.IsNightly ? ["+", "S", "S+", " users", "+ *s"] : [];
+        string[] endings = ["S+ users*", "", .. nightlyEndings];
         var script = Commands.Split(' ').Concat(isCurrent ? ["drg", "z"] : [])
             .SelectMany(command => endings.Select(ending => command + ending))
             .Concat(["d+ orders", "d+ topics.users", "d+ pg_class", "d+ pg_roles", "dv+", "sv orders", "df lpad", "z"]);
