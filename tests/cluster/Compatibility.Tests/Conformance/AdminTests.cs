@@ -201,6 +201,6 @@ public sealed class AdminTests(SharedNode started) : IClassFixture<SharedNode>
         var (exitCode, error) = NodeProcess.RunToFailure(arguments);
         Assert.Equal(2, exitCode);
         Assert.Contains(expected, error);
-        Assert.Equal(1, error.Count(letter => letter == '\n'));
+        Assert.True(error.Count(letter => letter == '\n') == 1, error);
     }
 }
