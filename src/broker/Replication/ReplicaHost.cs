@@ -81,7 +81,7 @@ public sealed class ReplicaHost : IDisposable
         {
             var quotas = new TierQuotas(configs, time);
             Tiers = new TierMaintenance(
-                Directory, Contact, tierStore, quotas, Settings.TierInterval, time, RecordTime, logger);
+                Directory, metadata, Contact, tierStore, quotas, Settings.TierInterval, time, RecordTime, logger);
         }
 
         foreach (var (path, error) in directories.Failures)

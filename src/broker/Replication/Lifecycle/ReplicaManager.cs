@@ -122,7 +122,6 @@ public sealed class ReplicaManager : ReceiveActor, IWithTimers
         foreach (var topic in change.DeletedTopics)
         {
             _published.Forget(topic.Id);
-            _host.Tiers?.Delete(topic.Id);
             for (var index = 0; index < topic.Partitions.Length; index++)
             {
                 RetireReplica(topic, index);

@@ -1,6 +1,7 @@
 using System.Collections.Concurrent;
 using Akka.Actor;
 using Microsoft.Extensions.Logging;
+using Milena.Metadata.Image;
 using Milena.Platform;
 using Milena.Tier;
 
@@ -32,12 +33,15 @@ public sealed class TierMaintenance : IDisposable
     private static readonly TimeSpan StopTimeout = TimeSpan.FromSeconds(30);
 
     private readonly ReplicaDirectory _replicas;
+    private readonly MetadataStore _metadata;
     private readonly ControllerContact _contact;
     private readonly TimeSpan _interval;
     private readonly TimeProvider _time;
     private readonly WatchedTierStore _store;
     private readonly TierContext _context;
-    private readonly ConcurrentDictionary<Guid, bool> _deletedTopics = new();
+
+    /// <summary>Each request has its own token, so that one during a deletion causes another pass.</summary>
+    private readonly ConcurrentDictionary<Guid, object> _deletedTopics = new();
     private readonly ChangeSignal _deletedTopicsChanged = new();
     private readonly ConcurrentDictionary<string, TierTraffic> _traffic = new(StringComparer.Ordinal);
     private readonly ConcurrentDictionary<Replica, bool> _copiesInFlight = new();
@@ -54,6 +58,7 @@ public sealed class TierMaintenance : IDisposable
     /// <param name="recordTime">The clock by which records expire.</param>
     internal TierMaintenance(
         ReplicaDirectory replicas,
+        MetadataStore metadata,
         ControllerContact contact,
         ITierStore store,
         TierQuotas quotas,
@@ -63,6 +68,7 @@ public sealed class TierMaintenance : IDisposable
         ILogger logger)
     {
         _replicas = replicas;
+        _metadata = metadata;
         _contact = contact;
         Quotas = quotas;
         _interval = interval;
@@ -115,7 +121,7 @@ public sealed class TierMaintenance : IDisposable
     /// </summary>
     public void Delete(Guid topicId)
     {
-        _deletedTopics[topicId] = true;
+        _deletedTopics[topicId] = new object();
         _deletedTopicsChanged.Notify();
         _deletionLoop.WakeUp();
     }
@@ -146,6 +152,12 @@ public sealed class TierMaintenance : IDisposable
             {
                 _unwrittenStarts.AddOrUpdate(replica, start, (_, other) => other.Offset > offset ? other : start);
                 throw;
+            }
+
+            // The topic's objects may have been removed before the mark arrived.
+            if (_metadata.Current.FindTopic(replica.Id.TopicId) is null)
+            {
+                Delete(replica.Id.TopicId);
             }
         }
 
@@ -184,6 +196,7 @@ public sealed class TierMaintenance : IDisposable
     internal void Start()
     {
         _replicas.LeadershipChanged += OnLeadershipChanged;
+        _metadata.Observe(DeleteRemovedTopics);
         _running = Task.WhenAll(
             Task.Run(
                 () => _listingLoop.RunAsync(
@@ -197,6 +210,18 @@ public sealed class TierMaintenance : IDisposable
             Task.Run(
                 () => _deletionLoop.RunAsync(
                     () => _deletedTopics.Keys, DeleteTopicObjectsAsync, () => _interval, _stopped.Token)));
+    }
+
+    /// <summary>
+    /// Runs on the metadata's own thread. A deletion that waited in an actor's mailbox would be missing from
+    /// <see cref="PendingDeletions"/> if the node stopped just then.
+    /// </summary>
+    private void DeleteRemovedTopics(ImageChange change)
+    {
+        foreach (var topic in change.DeletedTopics)
+        {
+            Delete(topic.Id);
+        }
     }
 
     private IEnumerable<Replica> GetReplicasToList()
@@ -281,8 +306,20 @@ public sealed class TierMaintenance : IDisposable
         {
             // Do nothing without quorum contact: a leader that was replaced could delete objects that its successor
             // must keep.
-            if (_contact.IsLost || _deletedTopics.ContainsKey(replica.Id.TopicId))
+            if (_contact.IsLost)
             {
+                return false;
+            }
+
+            // The replica of a deleted topic may still lead after the topic's objects are gone.
+            if (_metadata.Current.FindTopic(replica.Id.TopicId) is null)
+            {
+                // A write that has timed out may have reached the store after all.
+                if (_unwrittenStarts.TryRemove(replica, out _))
+                {
+                    Delete(replica.Id.TopicId);
+                }
+
                 return false;
             }
 
@@ -333,6 +370,7 @@ public sealed class TierMaintenance : IDisposable
             await Task.Delay(PauseForCopies, _time, cancellation).ConfigureAwait(false);
         }
 
+        var request = _deletedTopics[topicId];
         var storedObjects =
             await _context.Store.ListAsync(TierObject.FolderOf(topicId), cancellation).ConfigureAwait(false);
         await Parallel.ForEachAsync(
@@ -344,7 +382,7 @@ public sealed class TierMaintenance : IDisposable
             },
             async (storedObject, token) =>
                 await _context.Store.DeleteAsync(storedObject.Name, token).ConfigureAwait(false)).ConfigureAwait(false);
-        _deletedTopics.TryRemove(topicId, out _);
+        _deletedTopics.TryRemove(KeyValuePair.Create(topicId, request));
         _deletedTopicsChanged.Notify();
         return false;
     }

@@ -79,12 +79,8 @@ public sealed class TierLoopTests
 
         var host = cluster.Nodes[1].Host;
         var store = new SlowStore(new FolderTierStore(folder.FullName));
-        var quotas = new TierQuotas(new ConfigResolver(cluster.Settings, 1), TimeProvider.System);
-        using (var upkeep = new TierMaintenance(
-            host.Directory, host.Contact, store, quotas, TimeSpan.FromHours(1), TimeProvider.System,
-            TimeProvider.System, NullLogger.Instance))
+        using (var upkeep = StartMaintenance(cluster, store))
         {
-            upkeep.Start();
             await store.Copying.InTime();
 
             cluster.Controller.Elect(other, 1);
@@ -102,6 +98,33 @@ public sealed class TierLoopTests
         }
 
         folder.Delete(recursive: true);
+    }
+
+    /// <summary>A node that stops saves the pending deletions without waiting for its actors.</summary>
+    [Fact]
+    public async Task A_deletion_is_pending_as_soon_as_the_metadata_has_it()
+    {
+        await using var cluster = TestCluster.Start();
+        var node = cluster.Nodes[1];
+        var topicId = cluster.Controller.Image.FindTopic(TestCluster.Topic)!.Id;
+        var unmounted = Path.Combine(Path.GetTempPath(), $"milena-tier-{Guid.NewGuid():N}");
+        using var upkeep = StartMaintenance(cluster, new FolderTierStore(unmounted));
+
+        cluster.Controller.DeleteTopic(TestCluster.Topic);
+        await node.Metadata.WhenAppliedAsync(cluster.Controller.Image.Offset).InTime();
+
+        Assert.Equal([topicId], upkeep.PendingDeletions);
+    }
+
+    private static TierMaintenance StartMaintenance(TestCluster cluster, ITierStore store)
+    {
+        var node = cluster.Nodes[1];
+        var quotas = new TierQuotas(new ConfigResolver(cluster.Settings, 1), TimeProvider.System);
+        var upkeep = new TierMaintenance(
+            node.Host.Directory, node.Metadata, node.Host.Contact, store, quotas, TimeSpan.FromHours(1),
+            TimeProvider.System, TimeProvider.System, NullLogger.Instance);
+        upkeep.Start();
+        return upkeep;
     }
 
     /// <summary>A store whose writes never complete.</summary>

@@ -149,7 +149,9 @@ public sealed class TierStoreChangeTests : IDisposable
 
         await StartAsync(cluster, _oldStore);
 
-        await Wait.UntilAsync(() => Directory.GetDirectories(storePath).Length == 0, () => "the store has objects");
+        await Wait.UntilAsync(
+            () => Directory.GetDirectories(storePath).Length == 0,
+            () => string.Join('\n', Directory.GetFileSystemEntries(storePath, "*", SearchOption.AllDirectories)));
     }
 
     private static Task<MilenaNode> StartAsync(InProcessCluster cluster, DirectoryInfo store, CapturedLogs? logs = null)
