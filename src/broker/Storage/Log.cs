@@ -45,6 +45,7 @@ public sealed partial class Log : IDisposable
     private readonly LogTruncator _truncator;
     private readonly LogRetention _retention;
     private readonly SegmentRepair _repair;
+    private readonly EpochEndFile _lastStartOver;
     private long _checkpointedStartOffset;
     private KeyIndex? _keys;
 
@@ -56,6 +57,7 @@ public sealed partial class Log : IDisposable
         Recovery = loaded.Report;
         HasRebuiltEpochs = loaded.HasRebuiltEpochs;
         TopicId = PartitionMetadata.TryRead(folder.Disk, folder.FullPath);
+        _lastStartOver = new EpochEndFile(folder, LogFiles.StartOver);
 
         _offsets = new LogOffsets(loaded.LogStartOffset, recovery.HighWatermark, loaded.LogEndOffset);
         Segments = new LogSegments(folder, _offsets, [.. loaded.Segments], loaded.GapsBelow);
@@ -581,6 +583,27 @@ public sealed partial class Log : IDisposable
             CheckInvariants();
         }
     }
+
+    /// <summary>
+    /// The last offset at which a leader has had this log start empty, and that leader's epoch.
+    /// <see cref="EpochEnd.Unknown"/> if none has. Thread-safe.
+    /// </summary>
+    /// <remarks>The empty log has no leader epochs, so only this shows whether later leaders wrote below it.</remarks>
+    public EpochEnd LastStartOver => _lastStartOver.End;
+
+    /// <summary>
+    /// As <see cref="TruncateFullyAndStartAt"/>, where the leader of an epoch has chosen the offset. Blocks on the
+    /// disk.
+    /// </summary>
+    public void StartOverInEpoch(int leaderEpoch, long offset)
+    {
+        // First, so that a crash cannot leave the empty log without it.
+        SetLastStartOver(new EpochEnd(leaderEpoch, offset));
+        TruncateFullyAndStartAt(offset);
+    }
+
+    /// <summary>Sets <see cref="LastStartOver"/> durably. Blocks on the disk.</summary>
+    public void SetLastStartOver(EpochEnd startOver) => _folder.GuardWrite(() => _lastStartOver.Write(startOver));
 
     /// <summary>
     /// Raises the log start offset, for DeleteRecords or to follow the leader; never lowers it. Whole segments below it

@@ -68,6 +68,11 @@ public sealed class LogCopy(Log source, Log target)
             target.SetCopiedCompactionEnd(source.CopiedCompactionEnd);
         }
 
+        if (target.LastStartOver != source.LastStartOver)
+        {
+            target.SetLastStartOver(source.LastStartOver);
+        }
+
         var purgedOffset = source.PurgedOffset;
         if (target.MustAdoptPurgedOffset(purgedOffset))
         {

@@ -25,6 +25,9 @@ public static class LogFiles
     /// <summary>Holds <see cref="Log.CopiedCompactionEnd"/>. Kafka and earlier versions ignore it.</summary>
     public const string CopiedCompaction = "copied-compaction-checkpoint";
 
+    /// <summary>Holds <see cref="Log.LastStartOver"/>. Kafka and earlier versions ignore it.</summary>
+    public const string StartOver = "start-over-checkpoint";
+
     /// <summary>Holds the <see cref="LogSummary"/>.</summary>
     public const string Summary = "log-summary";
 

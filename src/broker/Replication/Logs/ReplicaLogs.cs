@@ -186,6 +186,10 @@ public sealed class ReplicaLogs(
     public Task SetCopiedCompactionEndAsync(Log log, EpochEnd end) =>
         directories.RunAsync(() => log.SetCopiedCompactionEnd(end));
 
+    /// <inheritdoc cref="Log.SetLastStartOver"/>
+    public Task SetLastStartOverAsync(Log log, EpochEnd startOver) =>
+        directories.RunAsync(() => log.SetLastStartOver(startOver));
+
     /// <summary>
     /// Truncates a log durably, so that a crash cannot bring the records back. Otherwise the leader's next records,
     /// which may reuse the offsets, could be attributed to the leader epochs of the truncated records.

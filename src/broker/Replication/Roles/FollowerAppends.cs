@@ -17,9 +17,6 @@ internal sealed class FollowerAppends(
     ReplicaRetention retention,
     ILoggingAdapter logger)
 {
-    /// <summary>In which leader epoch, and at which offset, this actor has last started its log over.</summary>
-    private EpochStart? _lastStartOver;
-
     /// <summary>
     /// Whether an empty log without leader epochs starts above the leader's log start offset, and so would miss
     /// records. An empty log that knows its last epoch is different: it had those records and deleted them before its
@@ -96,8 +93,7 @@ internal sealed class FollowerAppends(
             logger.Warning(
                 "{0}: the leader of epoch {1} starts at {2}, outside this log, which ends at {3} and starts over there",
                 replica.TopicPartition, start.At.LeaderEpoch, leaderStart, replica.Log.LogEndOffset);
-            await retention.TruncateAsync(log => log.TruncateFullyAndStartAt(leaderStart));
-            _lastStartOver = new EpochStart(start.At.LeaderEpoch, leaderStart);
+            await retention.TruncateAsync(log => log.StartOverInEpoch(start.At.LeaderEpoch, leaderStart));
         }
     });
 
@@ -108,7 +104,8 @@ internal sealed class FollowerAppends(
             logger.Warning(
                 "{0}: this log ends at {1}, and the leader of epoch {2} has removed tombstones up to {3}. The partition is copied again",
                 replica.TopicPartition, replica.Log.LogEndOffset, adopt.At.LeaderEpoch, adopt.PurgedOffset);
-            await retention.TruncateAsync(log => log.TruncateFullyAndStartAt(adopt.LeaderLogStartOffset));
+            await retention.TruncateAsync(
+                log => log.StartOverInEpoch(adopt.At.LeaderEpoch, adopt.LeaderLogStartOffset));
         }
 
         await host.Logs.AdoptPurgedOffsetAsync(replica.Log, adopt.PurgedOffset);
@@ -124,9 +121,8 @@ internal sealed class FollowerAppends(
     private int AssumeLastEpoch(FetchPosition position)
     {
         var previousEpoch = position.LeaderEpoch - 1;
-        return _lastStartOver is { } start && start.StartOffset == position.Offset
-            ? Math.Min(start.Epoch, previousEpoch)
-            : previousEpoch;
+        var startOver = replica.Log.LastStartOver;
+        return startOver.EndOffset >= position.Offset ? Math.Min(startOver.Epoch, previousEpoch) : previousEpoch;
     }
 
     private bool MayBeElected() =>
@@ -329,6 +325,13 @@ internal sealed class FollowerAppends(
             logger.Error(
                 "{0}: the leader of epoch {1} has lost committed records: this log went back to {2}, below the high watermark {3}",
                 replica.TopicPartition, leaderEpoch, log.LogEndOffset, highWatermark);
+        }
+
+        // Only now, because the previous start-over must stay known while a crash can bring the old end back.
+        var isEmpty = log.LogStartOffset == log.LogEndOffset;
+        if (isEmpty && log.LogEndOffset > 0)
+        {
+            await host.Logs.SetLastStartOverAsync(log, new EpochEnd(leaderEpoch, log.LogEndOffset));
         }
     }
 

@@ -178,7 +178,7 @@ internal sealed class MirrorLeader(
         {
             await retention.TruncateAsync(log =>
             {
-                log.TruncateFullyAndStartAt(offset);
+                log.StartOverInEpoch(leaderEpoch, offset);
                 log.AssignLeaderEpoch(leaderEpoch);
             });
             leader.OnAppended();

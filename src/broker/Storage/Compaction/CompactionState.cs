@@ -35,7 +35,7 @@ internal sealed class CompactionState(
 
     public PurgedOffsetFile Purged { get; } = new(folder, offsets.End);
 
-    public CopiedCompactionFile Copied { get; } = new(folder);
+    public EpochEndFile Copied { get; } = new(folder, LogFiles.CopiedCompaction);
 
     private bool CanCompact => folder.IsUsable && folder.Settings.CleanupPolicy.HasFlag(CleanupPolicies.Compact);
 

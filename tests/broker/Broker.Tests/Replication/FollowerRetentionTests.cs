@@ -80,21 +80,13 @@ public sealed class FollowerRetentionTests
         Assert.Equal(1, cluster.Nodes[3].Find(Orders)!.Log.LogStartOffset);
     }
 
-    /// <summary>
-    /// The start-over stands for a mirror's leader, which moves its log forward without waiting for its followers.
-    /// </summary>
     [Theory]
     [InlineData(false)]
     [InlineData(true)]
     public async Task An_empty_in_sync_follower_copies_what_the_next_leader_wrote_below_its_end(bool electsAgain)
     {
         await using var cluster = await StartWithOldRecordAsync();
-        cluster.Network.Isolate(3, [1, 2]);
-        var follower = cluster.Nodes[3].Find(Orders)!;
-        var restarted = new TaskCompletionSource<FollowResult>();
-        var position = new FetchPosition(LeaderEpoch: 0, Offset: 1, LastEpoch: 0);
-        follower.Actor.Tell(new ReplicaActor.StartOver(position, 2, restarted), ActorRefs.NoSender);
-        Assert.Equal(2, (await restarted.Task).Next?.Offset);
+        var follower = await MoveThirdReplicaAheadAsync(cluster);
 
         cluster.Controller.Elect(Orders, 2);
         var append = cluster.AppendAsync(Orders, Batches.Plain());
@@ -111,6 +103,43 @@ public sealed class FollowerRetentionTests
         var appended = await append;
         Assert.InRange(follower.Log.LogStartOffset, 0, 1);
         Assert.True(follower.Log.LogEndOffset > appended.BaseOffset);
+    }
+
+    [Fact]
+    public async Task An_empty_eligible_leader_replica_copies_after_a_restart_what_was_written_below_its_end()
+    {
+        await using var cluster = TestCluster.Start(keepsEligibleLeaders: true);
+        await cluster.AppendAsync(Orders, Batches.Plain());
+        await cluster.WaitUntilInSyncAsync(Orders);
+        await MoveThirdReplicaAheadAsync(cluster);
+        cluster.Controller.Elect(Orders, 2);
+        await cluster.WhenAsync("broker 2 leads", () => cluster.Nodes[2].Find(Orders)!.Leadership.IsLeader);
+        await cluster.StopAsync(1);
+        await cluster.StopAsync(3);
+        Assert.Contains(3, cluster.Controller.Find(Orders).EligibleLeaderReplicas);
+        Assert.Equal(1, (await cluster.Nodes[2].AppendAsync(Orders, Batches.Plain(), acks: 1)).BaseOffset);
+        cluster.Controller.Elect(Orders, 2);
+
+        cluster.Network.HealAll();
+        cluster.StartNode(3);
+
+        await cluster.WhenAsync("broker 3 is in sync", () => cluster.Controller.Find(Orders).Isr.Contains(3));
+        Assert.Equal(1, cluster.Nodes[3].Find(Orders)!.Log.LogStartOffset);
+    }
+
+    /// <summary>
+    /// Cuts broker 3 off, and starts its log over at offset 2, one above the end of the others. That stands for a
+    /// mirror's leader, which moves its log forward without waiting for its followers.
+    /// </summary>
+    private static async Task<Replica> MoveThirdReplicaAheadAsync(TestCluster cluster)
+    {
+        cluster.Network.Isolate(3, [1, 2]);
+        var follower = cluster.Nodes[3].Find(Orders)!;
+        var restarted = new TaskCompletionSource<FollowResult>();
+        var position = new FetchPosition(LeaderEpoch: 0, Offset: 1, LastEpoch: 0);
+        follower.Actor.Tell(new ReplicaActor.StartOver(position, 2, restarted), ActorRefs.NoSender);
+        Assert.Equal(2, (await restarted.Task).Next?.Offset);
+        return follower;
     }
 
     /// <summary>

@@ -73,8 +73,9 @@ public sealed class LogCopyTests : IDiskErrorSink
         source.TruncateTo(3);
         Append(source, 5, 1);
         FinishCopyAndAssertEqual(source, copy);
-        source.TruncateFullyAndStartAt(40);
+        source.StartOverInEpoch(5, 40);
         FinishCopyAndAssertEqual(source, copy);
+        Assert.Equal(new EpochEnd(5, 40), copy.LastStartOver);
         Append(source, 6, 30);
         source.AdvanceLogStartOffset(65);
         FinishCopyAndAssertEqual(source, copy);

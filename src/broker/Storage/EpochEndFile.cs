@@ -2,12 +2,10 @@ using System.Globalization;
 
 namespace Milena.Storage;
 
-/// <summary>
-/// The file <c>copied-compaction-checkpoint</c>, which holds <see cref="Log.CopiedCompactionEnd"/>. Thread-safe.
-/// </summary>
-internal sealed class CopiedCompactionFile(LogFolder folder)
+/// <summary>A file in a log's folder that holds one leader epoch and an offset. Thread-safe.</summary>
+internal sealed class EpochEndFile(LogFolder folder, string name)
 {
-    private volatile Content? _content = ReadContent(folder);
+    private volatile Content? _content = ReadContent(folder, name);
 
     public EpochEnd End => _content?.End ?? EpochEnd.Unknown;
 
@@ -17,16 +15,15 @@ internal sealed class CopiedCompactionFile(LogFolder folder)
         {
             ObjectDisposedException.ThrowIf(folder.IsClosed, typeof(Log));
             var line = string.Create(CultureInfo.InvariantCulture, $"{end.Epoch} {end.EndOffset}");
-            TextCheckpoint.Write(folder.Disk, GetFilePath(folder), [line], sync: true);
+            TextCheckpoint.Write(folder.Disk, Path.Combine(folder.FullPath, name), [line], sync: true);
             _content = new Content(end);
         }
     }
 
-    private static string GetFilePath(LogFolder folder) => Path.Combine(folder.FullPath, LogFiles.CopiedCompaction);
-
-    private static Content? ReadContent(LogFolder folder)
+    private static Content? ReadContent(LogFolder folder, string name)
     {
-        var entries = TextCheckpoint.TryRead(folder.Disk, GetFilePath(folder), fields: 2);
+        var path = Path.Combine(folder.FullPath, name);
+        var entries = TextCheckpoint.TryRead(folder.Disk, path, fields: 2);
         if (entries is [])
         {
             return null;
@@ -39,7 +36,7 @@ internal sealed class CopiedCompactionFile(LogFolder folder)
             return new Content(new EpochEnd(epoch, offset));
         }
 
-        StorageEvents.Unreadable(folder.Environment.Logger, GetFilePath(folder));
+        StorageEvents.Unreadable(folder.Environment.Logger, path);
         return null;
     }
 
