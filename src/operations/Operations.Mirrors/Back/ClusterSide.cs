@@ -21,6 +21,7 @@ internal sealed class ClusterSide(
     public const string CleanupPolicy = "cleanup.policy";
     public const string DeleteRetention = "delete.retention.ms";
     public const string MaxMessageBytes = "max.message.bytes";
+    public const string RemoteStorage = "remote.storage.enable";
     public const string RetentionBytes = "retention.bytes";
     public const string RetentionTime = "retention.ms";
     public const string TimestampType = "message.timestamp.type";
@@ -43,8 +44,8 @@ internal sealed class ClusterSide(
         var settings = client.Admin.DescribeConfigsAsync(
             topics.Succeeded.Select(ConfigResource.Topic),
             [
-                CleanupPolicy, DeleteRetention, MaxMessageBytes, RetentionBytes, RetentionTime, TimestampType,
-                KeyIndexes.ConditionalOnlySetting,
+                CleanupPolicy, DeleteRetention, MaxMessageBytes, RemoteStorage, RetentionBytes, RetentionTime,
+                TimestampType, KeyIndexes.ConditionalOnlySetting,
             ],
             cancellation: cancellation);
         var starts = client.Admin.ListOffsetsAsync(
@@ -93,6 +94,7 @@ internal sealed class ClusterSide(
         {
             LeaderEpoch = leaderEpoch,
             IsConditionalOnly = topicSettings?.GetValueOrDefault(KeyIndexes.ConditionalOnlySetting)?.Value == "true",
+            IsTiered = topicSettings?.GetValueOrDefault(RemoteStorage)?.Value == "true",
         };
     }
 

@@ -84,13 +84,6 @@ internal sealed class LogComparison(PartitionLink source, PartitionLink own, Fai
         return null;
     }
 
-    /// <summary>Whether the abort markers just below an offset may be only the rest of those that were here.</summary>
-    public async Task<bool> MayLackAbortMarkersAsync(long end, CancellationToken cancellation)
-    {
-        var markers = await ReadAbortMarkersBeforeAsync(end, cancellation);
-        return end - markers.Count <= First;
-    }
-
     /// <summary>Whether the transaction that a local marker aborts has its own producer at the source.</summary>
     /// <remarks>The source forgets idle producers, and deletes old records, so either evidence counts.</remarks>
     private async Task<bool> HasBegunAtSourceAsync(RecordBatchHeader marker, CancellationToken cancellation)

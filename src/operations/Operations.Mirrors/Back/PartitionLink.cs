@@ -1,3 +1,4 @@
+using System.Runtime.CompilerServices;
 using Milena.Client;
 using Milena.Model;
 using Milena.Protocol;
@@ -46,6 +47,9 @@ internal sealed class PartitionLink(MilenaClient client, TopicDescription topic,
     /// Whether the topic rejects ordinary producers. If so, batches are sent with their offsets by RestoreRecords.
     /// </summary>
     public bool IsConditionalOnly { get; init; }
+
+    /// <summary>Whether the topic uses tiered storage, which other brokers allow only without compaction.</summary>
+    public bool IsTiered { get; init; }
 
     /// <summary>The only leader epoch in which fetches succeed; -1 for any.</summary>
     public int LeaderEpoch { get; init; } = -1;
@@ -97,13 +101,11 @@ internal sealed class PartitionLink(MilenaClient client, TopicDescription topic,
                 .ToDictionary(aborted => aborted.ProducerId, aborted => aborted.FirstOffset),
             cancellation);
 
-    /// <summary>By producer id, the first offsets of all transactions that were open at an offset.</summary>
-    /// <remarks>Reads the whole log up to that offset.</remarks>
-    public async Task<Dictionary<long, long>> ScanForOpenTransactionsAsync(
-        long logStart, long offset, CancellationToken cancellation)
+    /// <summary>The batches that hold the offsets of a range, which must end at or below the high watermark.</summary>
+    public async IAsyncEnumerable<StoredBatch> ReadRangeAsync(
+        long from, long end, [EnumeratorCancellation] CancellationToken cancellation)
     {
-        var starts = new Dictionary<long, long>();
-        for (var next = logStart; next < offset;)
+        for (var next = from; next < end;)
         {
             var batches = await FetchAsync(next, TimeSpan.Zero, cancellation);
             if (batches.Count == 0)
@@ -111,23 +113,21 @@ internal sealed class PartitionLink(MilenaClient client, TopicDescription topic,
                 throw new ClientException(ErrorCode.OffsetNotAvailable, $"{Name} cannot be read at offset {next}.");
             }
 
-            var headers = batches.Select(batch => batch.Header);
-            foreach (var header in headers.TakeWhile(header => header.BaseOffset < offset))
+            foreach (var batch in batches.TakeWhile(batch => batch.Header.BaseOffset < end))
             {
-                if (header.IsControl)
-                {
-                    starts.Remove(header.ProducerId);
-                }
-                else if (header.IsTransactional)
-                {
-                    starts.TryAdd(header.ProducerId, header.BaseOffset);
-                }
+                yield return batch;
             }
 
             next = batches[^1].Header.NextOffset;
         }
+    }
 
-        return starts;
+    public async Task<long> ReadStartOffsetAsync(CancellationToken cancellation)
+    {
+        var specs = new Dictionary<TopicPartition, OffsetSpec> { [Name] = OffsetSpec.Earliest };
+        var starts = await client.Admin.ListOffsetsAsync(specs, readCommitted: false, cancellation);
+        return starts[Name].Offset
+            ?? throw new ClientException(ErrorCode.OffsetNotAvailable, $"The offsets of {Name} are not known.");
     }
 
     public async Task<bool> KnowsProducerAsync(long producerId, CancellationToken cancellation)
@@ -315,7 +315,7 @@ internal sealed class PartitionLink(MilenaClient client, TopicDescription topic,
 
         // Only other brokers may have compacted away all batches up to the end.
         var connection = await Cluster.ConnectAsync(Leader, ConnectionUse.Calls, cancellation, lane);
-        if (IsMilenaAfter040(connection))
+        if (IsTiered || IsMilenaAfter040(connection))
         {
             throw new ClientException(ErrorCode.OffsetNotAvailable, $"{Name} has not sent its records at {offset}.");
         }

@@ -29,6 +29,10 @@ internal sealed class SetAsideTopics(MirrorTopic topic)
     /// <summary>How far each tail is saved, so that a round that failed is continued.</summary>
     private readonly Dictionary<(int Partition, int LeaderEpoch, long From), long> _savedEnds = [];
 
+    /// <summary>Kept for later rounds, because the search may read much of a partition.</summary>
+    private readonly Dictionary<(int Partition, PartitionTruncation Tail), Dictionary<long, long>> _transactionStarts =
+        [];
+
     public string Name { get; } = CreateName(topic);
 
     private string AbortedName => $"{Name}-aborted";
@@ -39,8 +43,13 @@ internal sealed class SetAsideTopics(MirrorTopic topic)
     {
         var name = new TopicPartition(topic.Name, partition);
         var source = round.Source.CreateLink(name, lane, tail.LeaderEpoch);
-        var transactionStarts = await FindOpenTransactionsAsync(source, tail.Offset, round, cancellation);
         var progressKey = (partition, tail.LeaderEpoch, tail.Offset);
+        if (!_transactionStarts.TryGetValue((partition, tail), out var transactionStarts))
+        {
+            transactionStarts = await CutTransactions.FindStartsAsync(source, tail, cancellation);
+            _transactionStarts[(partition, tail)] = transactionStarts;
+        }
+
         var first = transactionStarts.Values.Append(tail.Offset).Min();
         var offset = Math.Max(_savedEnds.GetValueOrDefault(progressKey, first), round.Source.GetStartOffset(name));
         var links = new Dictionary<string, PartitionLink>();
@@ -89,26 +98,6 @@ internal sealed class SetAsideTopics(MirrorTopic topic)
         return list.Length == 0
             ? "The source had no extra records."
             : $"The source's extra records are in this cluster's '{list}'.";
-    }
-
-    /// <summary>By producer id, the first offsets of the source's transactions that a truncation aborts.</summary>
-    /// <remarks>
-    /// The cutover has aborted the same ones here, so the local log knows them without a scan, unless retention or
-    /// compaction may have removed its evidence.
-    /// </remarks>
-    private static async Task<Dictionary<long, long>> FindOpenTransactionsAsync(
-        PartitionLink source, long offset, FailbackRound round, CancellationToken cancellation)
-    {
-        var name = source.Name;
-        var own = round.Local.CreateLink(name, source.Lane);
-        var comparison = new LogComparison(source, own, round);
-        if (round.Local.HasPolicy(name.Topic, "compact")
-            || await comparison.MayLackAbortMarkersAsync(offset, cancellation))
-        {
-            return await source.ScanForOpenTransactionsAsync(round.Source.GetStartOffset(name), offset, cancellation);
-        }
-
-        return await own.FindAbortedTransactionsAtAsync(offset, cancellation);
     }
 
     private static string CreateName(MirrorTopic topic)

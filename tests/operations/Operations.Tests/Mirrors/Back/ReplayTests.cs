@@ -1,3 +1,6 @@
+using Milena.Client;
+using Milena.Model;
+using Milena.Operations.Mirrors.Back;
 using Milena.Support;
 
 namespace Milena.Operations.Tests.Mirrors.Back;
@@ -37,4 +40,38 @@ public sealed class ReplayTests(TwoClusters clusters)
     [Fact]
     public Task Offsets_that_compaction_has_removed_are_filled_with_markers() =>
         _replays.VerifyCompactedLogAsync("replay-compacted", hasEpochs: true);
+
+    /// <summary>A broker responds like this while it loads records from tiered storage.</summary>
+    [Theory]
+    [InlineData(true)]
+    [InlineData(false)]
+    public async Task An_empty_fetch_below_the_end_is_repeated_and_is_no_gap(bool isCurrentMilena)
+    {
+        var topic = $"replay-empty-{isCurrentMilena}";
+        await clusters.Source.Client.Admin.CreateTopicAsync(topic, 1);
+        await Backlogs.SendAsync(clusters.Source.Client.Producer, topic, "kept");
+        var emptyFetches = 1;
+        var transport = new WatchedTransport
+        {
+            HiddenApis = isCurrentMilena ? [] : [Protocol.ApiKey.PauseCommits],
+            Asking = (_, request) =>
+            {
+                if (request is Protocol.FetchRequest fetch && emptyFetches > 0)
+                {
+                    emptyFetches--;
+                    fetch.Topics[0].Partitions[0].FetchOffset = 1;
+                    fetch.MaxWaitMs = 0;
+                }
+            },
+        };
+        await using var client = MilenaClient.Connect(transport, clusters.Source.BootstrapServers);
+        var description = await client.Admin.DescribeTopicAsync(topic);
+        var link = new PartitionLink(client, description, partition: 0, lane: -1) { IsTiered = !isCurrentMilena };
+
+        Assert.NotNull(await link.FindBatchAtAsync(0, Wait.Token()));
+
+        emptyFetches = 2;
+        var error = await Assert.ThrowsAsync<ClientException>(() => link.FindBatchAtAsync(0, Wait.Token()));
+        Assert.Equal(ErrorCode.OffsetNotAvailable, error.Code);
+    }
 }

@@ -91,6 +91,30 @@ public sealed class SetAsideTests(TwoClusters clusters) : IAsyncLifetime
         Assert.Equal(["committed", "last"], saved.Select(line => line.Split(' ')[0]));
     }
 
+    /// <summary>The transaction is longer than the first ranges of the search, and follows another one.</summary>
+    [Fact]
+    public async Task A_long_transaction_that_commits_in_the_tail_is_found_from_its_first_record()
+    {
+        await Source.Admin.CreateTopicAsync(_name, 1);
+        await using var producer = Source.CreateProducer(new() { TransactionalId = _name });
+        var earlier = await producer.BeginTransactionAsync();
+        await Backlogs.SendAsync(producer, _name, "earlier");
+        await earlier.CommitAsync();
+        var transaction = await producer.BeginTransactionAsync();
+        await Backlogs.SendAsync(producer, _name, "first");
+        await Backlogs.SendAsync(Source.Producer, _name, "between", count: 700);
+        await Backlogs.SendAsync(producer, _name, "middle");
+        await Backlogs.SendAsync(Source.Producer, _name, "between", count: 700);
+        await transaction.CommitAsync();
+        await clusters.Source.WhenLeaderHasAsync(_name, leader => leader.HighWatermark == 1405);
+        var link = await Backlogs.LinkAsync(Source, _name);
+
+        var tail = new PartitionTruncation(LeaderEpoch: 0, Offset: 1404, SavedEndOffset: 1405);
+        var starts = await CutTransactions.FindStartsAsync(link, tail, Wait.Token());
+
+        Assert.Equal([2L], starts.Values);
+    }
+
     [SkippableFact]
     public async Task All_replicas_of_the_source_drop_the_records_that_are_set_aside()
     {
