@@ -46,6 +46,61 @@ public sealed class ChangeTableTests
         Assert.EndsWith("dbo.forgotten.", db.Notes["capture"]);
     }
 
+    [Fact]
+    public async Task A_table_that_has_briefly_had_an_excluded_name_is_read_again()
+    {
+        // The tables are listed after sixty polls, so both renames usually fall between two listings.
+        await using var db = new CapturedTables(("table.exclude.list", "dbo.away"), ("poll.interval.ms", "50"));
+        db.Create("other");
+        await db.StartWithTableAsync();
+        db.Commit("INSERT INTO dbo.other (id, a) VALUES (0, 'streamed')");
+        await db.ExpectAsync("c 0|streamed");
+
+        db.Commit("EXEC sys.sp_rename @objname = 't', @newname = 'away'");
+        db.Commit("UPDATE dbo.away SET a = 'new' WHERE id = 0", "INSERT INTO dbo.other (id, a) VALUES (1, 'passed')");
+        await db.ExpectAsync("c 1|passed");
+        db.Commit("EXEC sys.sp_rename @objname = 'away', @newname = 't'");
+
+        await db.ExpectAsync("r 0|new");
+    }
+
+    [SkippableTheory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public async Task A_partly_read_table_that_has_briefly_had_an_excluded_name_is_read_whole(bool captureLags)
+    {
+        Skip.If(RealServer.IsGiven, "only the stand-in can hold its capture job back");
+        const string RenameAway = "EXEC sys.sp_rename @objname = 'later', @newname = 'away'";
+        // With batches of one record, the source waits at the last record that the test has read.
+        await using var db = new CapturedTables(
+            ("table.exclude.list", "dbo.away"), ("max.batch.size", "1"), ("incremental.snapshot.chunk.size", "1"));
+        await db.StartWithTableAsync();
+        db.Commit("INSERT INTO dbo.t (id, a) VALUES (1, 'streamed')");
+        await db.ExpectAsync("c 1|streamed");
+        db.Commit("CREATE TABLE dbo.later (id int PRIMARY KEY, a nvarchar(50))");
+        db.Commit("INSERT INTO dbo.later (id, a) VALUES (1, 'a'), (2, 'b'), (3, 'c')");
+        db.Enable("later", "later");
+        await db.RestartAsync();
+        await db.ExpectAsync("r 1|a");
+
+        if (captureLags)
+        {
+            db.StandIn!.RunAheadOfCapture(RenameAway);
+            await db.WaitForOffsetAsync(offset => !offset.ContainsKey("chunk_table"));
+        }
+        else
+        {
+            db.Commit(RenameAway);
+        }
+
+        db.Commit("UPDATE dbo.away SET a = 'new' WHERE id = 1", "INSERT INTO dbo.away (id, a) VALUES (4, 'd')");
+        db.Commit("INSERT INTO dbo.t (id, a) VALUES (2, 'passed')");
+        await db.ExpectAsync("c 2|passed");
+        db.Commit("EXEC sys.sp_rename @objname = 'away', @newname = 'later'");
+
+        await db.ExpectAsync("r 1|new", "r 2|b", "r 3|c", "r 4|d");
+    }
+
     [Theory]
     [InlineData("1")]
     [InlineData("2048")]

@@ -64,6 +64,15 @@ internal sealed class StandIn : IDisposable
         }
     }
 
+    /// <summary>Runs a statement that the capture job has not reached, so the end of its work does not move.</summary>
+    public void RunAheadOfCapture(string statement)
+    {
+        lock (_lock)
+        {
+            Run(statement, commit: []);
+        }
+    }
+
     public void Dispose() => _sqlite.Dispose();
 
     private void Run(string text, byte[] commit)
@@ -198,6 +207,12 @@ internal sealed class StandIn : IDisposable
                       [__$start_lsn], [__$command_id], [__$seqval], [__$operation], [__$update_mask], {string.Join(", ", names)})
                     """,
                     ++_lastId, source, instance, commit, arguments.GetValueOrDefault("@allow_partition_switch") != "0");
+                break;
+            case "sp_rename":
+                Query(
+                    "UPDATE sys.tables SET name = @1 WHERE name = @0; "
+                    + $"ALTER TABLE dbo.[{arguments["@objname"]}] RENAME TO [{arguments["@newname"]}]",
+                    arguments["@objname"], arguments["@newname"]);
                 break;
             case "sp_cdc_disable_table":
                 Query(

@@ -99,6 +99,50 @@ internal sealed class IncrementalSnapshot(
         _nextListing = 0;
     }
 
+    /// <summary>
+    /// Clears the progress of the tables whose changes the stream now skips. A renamed table needs a snapshot even if
+    /// it has its name back before the next listing.
+    /// </summary>
+    /// <returns>Whether there were such tables.</returns>
+    public bool ForgetTablesExcept(IEnumerable<ListedTable> streamed)
+    {
+        var skipped = _listedTables.ExceptBy(streamed.Select(Identify), Identify).ToList();
+        skipped.ForEach(Restart);
+        _listedTables = [.. _listedTables.Except(skipped)];
+        _pendingTables.RemoveAll(skipped.Contains);
+        return skipped.Count > 0;
+
+        static (string?, string, string) Identify(ListedTable table) => (table.Schema, table.Name, table.Id);
+    }
+
+    /// <summary>Applies a listing of all included tables. Any other table loses its progress.</summary>
+    public void UpdatePendingTables(IReadOnlyList<ListedTable> listed)
+    {
+        ReportNewFiles(listed);
+        if (settings.SyncsTables)
+        {
+            TableSync.CheckTopics(listed, settings);
+            progress.MissingTables.Report(listed, context);
+        }
+
+        // Put a partly read table first. Otherwise keep the existing order, which has the delayed tables at the end.
+        var positions = _pendingTables.Index().ToDictionary(entry => entry.Item, entry => entry.Index);
+        _pendingTables = [.. progress.Update(listed).OrderBy(table => positions.GetValueOrDefault(table, -1))
+            .OrderBy(table => progress.FindLastKey(table) is null)];
+        _listedTables = listed;
+        _refreshes.CancelAllExcept(_pendingTables);
+        // The stream skips the inserts into a table that is not listed, and they may lie above the bound.
+        if (_upperBound is { } bound && !_pendingTables.Contains(bound.Table))
+        {
+            _upperBound = null;
+        }
+
+        if (_pendingTables.Count == 0)
+        {
+            context.ReportStatus(Subject, null);
+        }
+    }
+
     /// <summary>Lists the tables without waiting for the interval, because one of them may have been altered.</summary>
     public void RequestListing() => _nextListing = 0;
 
@@ -250,27 +294,6 @@ internal sealed class IncrementalSnapshot(
         var recognizesTruncation = table.KeyOrder is not null || table.ShowsLoggingPauses;
         var isTruncationLoss = settings.Skips("t") && !settings.Skips("d");
         return recognizesTruncation || isTruncationLoss;
-    }
-
-    private void UpdatePendingTables(IReadOnlyList<ListedTable> listed)
-    {
-        ReportNewFiles(listed);
-        if (settings.SyncsTables)
-        {
-            TableSync.CheckTopics(listed, settings);
-            progress.MissingTables.Report(listed, context);
-        }
-
-        // Put a partly read table first. Otherwise keep the existing order, which has the delayed tables at the end.
-        var positions = _pendingTables.Index().ToDictionary(entry => entry.Item, entry => entry.Index);
-        _pendingTables = [.. progress.Update(listed).OrderBy(table => positions.GetValueOrDefault(table, -1))
-            .OrderBy(table => progress.FindLastKey(table) is null)];
-        _listedTables = listed;
-        _refreshes.CancelAllExcept(_pendingTables);
-        if (_pendingTables.Count == 0)
-        {
-            context.ReportStatus(Subject, null);
-        }
     }
 
     /// <summary>Starts over with all partitions of a table, whose earlier records precede the refresh.</summary>

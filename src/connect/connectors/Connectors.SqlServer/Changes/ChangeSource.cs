@@ -154,7 +154,7 @@ internal sealed class ChangeSource(
         if (settings.HasIncrementalSnapshots)
         {
             // No offset may pass the changes of an excluded table while that table counts as read.
-            progress.Update(await chunks.ListAsync(catalog, cancellation));
+            incremental.UpdatePendingTables(await chunks.ListAsync(catalog, cancellation));
         }
 
         yield return SourceRecord.OfOffset(_envelope.Partition, _position.ToOffset());

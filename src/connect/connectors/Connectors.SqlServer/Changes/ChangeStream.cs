@@ -64,6 +64,13 @@ internal sealed class ChangeStream(
             reportTables(captures);
             warnings.CheckDroppedTables(captures, Position.Tables);
             await warnings.CheckDefinitionsAsync(catalog, captures, cancellation);
+            var streamedTables = ChunkSource.GetStartedInstances(captures).Select(ChunkSource.ToListedTable);
+            if (incremental.ForgetTablesExcept(streamedTables))
+            {
+                // Stores the snapshots' progress before an offset passes the changes of those tables.
+                yield return SourceRecord.OfOffset(envelope.Partition, Position.ToOffset());
+            }
+
             HasBegun = true;
             _idlePosition = null;
             Position = Position with { Tables = Coverage.TablesAt(captures, Position.Next) };
