@@ -21,11 +21,11 @@ internal sealed class RepeatNode(PatternNode item, int min, int? max, Preference
         // A position is first reached with the fewest repetitions, so a later visit cannot lead further.
         scan.Search.CountSteps(positions.Count + 1);
         var reached = new HashSet<int>(positions);
-        Predicate<int> addIfNew = reached.Add;
         for (var count = min; count < (max ?? int.MaxValue) && positions.Count > 0; count++)
         {
-            positions = item.Advance(positions, scan).FindAll(addIfNew);
-            scan.Search.ReservePositions(reached.Count);
+            positions = AddNewPositions(item.Advance(positions, scan), reached);
+            // The caller copies the result into a set of its own.
+            scan.Search.ReservePositions(2 * reached.Count);
         }
 
         return [.. reached];
@@ -48,6 +48,18 @@ internal sealed class RepeatNode(PatternNode item, int min, int? max, Preference
         {
             item.CaptureGroups(start, end, search);
         }
+    }
+
+    /// <returns>The positions that the set lacked.</returns>
+    private static List<int> AddNewPositions(List<int> positions, HashSet<int> reached)
+    {
+        // This runs for each repetition, and most have one position. They get no list of their own.
+        if (positions is [var only])
+        {
+            return reached.Add(only) ? positions : [];
+        }
+
+        return positions.FindAll(reached.Add);
     }
 
     /// <summary>Lets each repetition choose a length other than zero, from the left.</summary>
@@ -80,8 +92,7 @@ internal sealed class RepeatNode(PatternNode item, int min, int? max, Preference
         while (true)
         {
             var limit = Math.Min(start + length, end);
-            var ends = item.Advance([start], Scan.Forward(search, limit))
-                .FindAll(candidate => candidate > start && restStarts.Contains(candidate));
+            var ends = KeepUsableEnds(item.Advance([start], Scan.Forward(search, limit)), start, restStarts);
             if (ends.Count > 0 || limit == end)
             {
                 return item.Choose(ends);
@@ -89,5 +100,20 @@ internal sealed class RepeatNode(PatternNode item, int min, int? max, Preference
 
             length *= 2;
         }
+    }
+
+    /// <remarks>A loop, because a lambda would be allocated for each repetition.</remarks>
+    private static List<int> KeepUsableEnds(List<int> ends, int start, HashSet<int> restStarts)
+    {
+        var usable = new List<int>(ends.Count);
+        foreach (var end in ends)
+        {
+            if (end > start && restStarts.Contains(end))
+            {
+                usable.Add(end);
+            }
+        }
+
+        return usable;
     }
 }
