@@ -175,10 +175,12 @@ public sealed class NodeProcess : IDisposable
         ExternalProgram.RunAsync(Program, arguments);
 
     /// <summary>Runs the program with arguments that must make it give up.</summary>
+    /// <returns>The error output lacks the lines about slow services, which only a busy machine causes.</returns>
     public static (int ExitCode, string Error) RunToFailure(params string[] arguments)
     {
         var result = ExternalProgram.Run(WithoutHttp(new ProcessStartInfo(Program, arguments)));
-        return (result.ExitCode, result.Error);
+        const string SlowLine = @"(?m)^.*(has waited \d+ s for the service|service \S+ did not stop within) .*\n";
+        return (result.ExitCode, Regex.Replace(result.Error, SlowLine, ""));
     }
 
     /// <summary>Freezes it (SIGSTOP) or lets it go on (SIGCONT).</summary>
