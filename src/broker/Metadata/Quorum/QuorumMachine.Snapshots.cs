@@ -59,6 +59,12 @@ public sealed partial class QuorumMachine
     /// </summary>
     private bool IsFetchingSnapshot => _isOffered && _incoming is { IsComplete: false };
 
+    /// <summary>
+    /// False while a fetched snapshot is being frozen. Retention would find it on the disk and cut the log there,
+    /// although the log may end earlier or diverge from it.
+    /// </summary>
+    public bool MayCutLog => _incoming is not { IsComplete: true };
+
     /// <summary>This replica has written a snapshot of committed records to its disk.</summary>
     public void SnapshotWritten(SnapshotId snapshot) => _log.SnapshotWritten(snapshot);
 

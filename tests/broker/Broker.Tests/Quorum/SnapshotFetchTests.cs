@@ -102,6 +102,15 @@ public sealed class SnapshotFetchTests
     }
 
     [Fact]
+    public void Retention_waits_while_the_snapshot_is_being_frozen()
+    {
+        var replica = CreateFollowerWithAllPieces(Batch(0, 1, 25));
+        Assert.False(replica.Machine.MayCutLog);
+        replica.ApplyInput(machine => machine.SnapshotFrozen(SnapshotAt10, null, replica.NowMs));
+        Assert.True(replica.Machine.MayCutLog);
+    }
+
+    [Fact]
     public void The_snapshot_replaces_a_longer_log_of_an_older_epoch()
     {
         var replica = CreateFollowerWithAllPieces(Batch(0, 1, 25));

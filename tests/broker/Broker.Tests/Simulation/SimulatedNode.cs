@@ -117,7 +117,7 @@ internal sealed class SimulatedNode
     public void ApplyRetention()
     {
         var candidates = Disk.Snapshots.Where(snapshot => snapshot.Id.EndOffset > Disk.StartOffset).ToList();
-        if (candidates.Count > 0)
+        if (candidates.Count > 0 && Machine!.MayCutLog)
         {
             var first = candidates[_cluster.Random.Next(candidates.Count)];
             _cluster.Trace($"{this} lets go of what is below {first.Id.EndOffset}");

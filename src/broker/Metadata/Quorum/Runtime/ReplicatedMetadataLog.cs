@@ -408,7 +408,12 @@ public sealed class ReplicatedMetadataLog : IMetadataLog
     {
         lock (_lock)
         {
-            if (_stopped || _failure is not null || _log.TryDropOldest() is not { } first)
+            if (_stopped || _failure is not null || !_machine.MayCutLog)
+            {
+                return false;
+            }
+
+            if (_log.TryDropOldest() is not { } first)
             {
                 return false;
             }
