@@ -113,6 +113,10 @@ internal sealed class QuorumLeaderState(int epoch, long epochStart, long sinceMs
     public long MajorityFetchMs(VoterSet voters, ReplicaKey self, long nowMs) => FindValueReachedByMajority(
         voters, voter => voter == self ? nowMs : GetContactMs(voter));
 
+    /// <summary>As <see cref="MajorityFetchMs"/>, but a fetch also counts while its voter is not confirmed.</summary>
+    public long MajorityArrivalMs(VoterSet voters, ReplicaKey self, long nowMs) => FindValueReachedByMajority(
+        voters, voter => voter == self ? nowMs : Find(voter)?.LastFetchMs ?? sinceMs);
+
     /// <remarks>Runs once a second: after every fetch, it would cost the square of the number of nodes.</remarks>
     public void RemoveSilentObservers(VoterSet voters, long beforeMs)
     {

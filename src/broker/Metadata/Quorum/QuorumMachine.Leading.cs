@@ -128,8 +128,15 @@ public sealed partial class QuorumMachine
 
     private long GetMajorityFetchMs(long nowMs) => _leadership!.MajorityFetchMs(_log.Voters, _self.Key, nowMs);
 
-    private long GetCheckQuorumDeadline() =>
-        Math.Max(GetMajorityFetchMs(_now) + _settings.CheckQuorumTimeoutMs + _extension.Ms, _stallGrace.EndsMs);
+    private long GetMajorityArrivalMs() => _leadership!.MajorityArrivalMs(_log.Voters, _self.Key, _now);
+
+    /// <summary>While a majority fetches, the leader waits for a slow confirmation, but not for ever.</summary>
+    private long GetCheckQuorumDeadline()
+    {
+        var silentSinceMs = Math.Min(
+            GetMajorityArrivalMs() + _extension.Ms, GetMajorityFetchMs(_now) + TimeoutExtension.MaxMs);
+        return Math.Max(silentSinceMs + _settings.CheckQuorumTimeoutMs, _stallGrace.EndsMs);
+    }
 
     private void ProceedLeader()
     {
@@ -219,10 +226,7 @@ public sealed partial class QuorumMachine
         var diverges = needsSnapshot
             || epochEnd.Epoch != partitionRequest.LastFetchedEpoch
             || epochEnd.EndOffset < partitionRequest.FetchOffset;
-        if (_log.Voters.Contains(replica))
-        {
-            _extension.RecordDelay(_now - GetMajorityFetchMs(_now) - _settings.FetchMaxWaitMs, _now);
-        }
+        var previousArrivalMs = GetMajorityArrivalMs();
 
         // After a silence in which the voters may have elected another leader, a fetch may be an old one that the
         // network or a socket's buffer has kept.
@@ -233,6 +237,12 @@ public sealed partial class QuorumMachine
             long? ackedOffset = diverges ? null : partitionRequest.FetchOffset;
             isTracked = _leadership!.TryRecordFetch(
                 replica, _log.Voters.Contains(replica), ackedOffset, _log.EndOffset, _now, _settings.MaxReplicas);
+        }
+
+        // Only a fetch that shortens the majority's silence records it. Otherwise every fetch would record it again.
+        if (_log.Voters.Contains(replica) && GetMajorityArrivalMs() > previousArrivalMs)
+        {
+            _extension.RecordDelay(_now - previousArrivalMs - _settings.FetchMaxWaitMs, _now);
         }
 
         if (isTracked && isConfirmation)

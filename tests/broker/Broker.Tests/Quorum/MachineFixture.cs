@@ -215,11 +215,19 @@ internal sealed class MachineFixture
     public MachineFixture Lead()
     {
         AdvanceMs(2 * Settings.ElectionTimeoutMs);
-        Respond(TakeSends<VoteRequest>()[0], CreateVoteResponse(Machine.Epoch, granted: true));
+        GrantMajority();
         SyncElection();
-        Respond(TakeSends<VoteRequest>()[0], CreateVoteResponse(Machine.Epoch, granted: true));
+        GrantMajority();
         Assert.Equal(QuorumRole.Leader, Machine.Role);
         return this;
+
+        void GrantMajority()
+        {
+            foreach (var request in TakeSends<VoteRequest>().Take(Machine.Log.Voters.Majority - 1))
+            {
+                Respond(request, CreateVoteResponse(Machine.Epoch, granted: true));
+            }
+        }
     }
 
     /// <summary>Calls <see cref="Lead"/>, then commits the first batch through a fetch from replica 2.</summary>

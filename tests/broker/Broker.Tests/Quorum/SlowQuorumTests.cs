@@ -69,6 +69,46 @@ public sealed class SlowQuorumTests
     }
 
     [Fact]
+    public void One_silence_extends_a_leaders_timeouts_once_however_many_fetches_follow()
+    {
+        var leader = StallLeader();
+        var machine = leader.Machine;
+        leader.Ask<FetchResponse>(Fetch(2, machine.Epoch, machine.Log.EndOffset, machine.Epoch));
+        var extensionMs = machine.TimeoutExtensionMs;
+
+        for (var fetch = 0; fetch < 20; fetch++)
+        {
+            leader.Ask<FetchResponse>(Fetch(2, machine.Epoch, machine.Log.EndOffset, machine.Epoch));
+        }
+
+        Assert.Equal(extensionMs, machine.TimeoutExtensionMs);
+    }
+
+    [Fact]
+    public void A_leader_that_only_a_minority_fetches_from_resigns_in_the_usual_time()
+    {
+        var leader = new MachineFixture(voters: 5).Lead();
+
+        FetchAsSecondVoter(leader, forMs: leader.Settings.CheckQuorumTimeoutMs);
+
+        Assert.NotEqual(QuorumRole.Leader, leader.Machine.Role);
+    }
+
+    [Fact]
+    public void A_leader_whose_majority_fetches_waits_for_a_slow_confirmation_but_not_for_ever()
+    {
+        var leader = new MachineFixture().LeadAndCommit();
+        leader.AdvanceMs(leader.Settings.FetchTimeoutMs);
+
+        FetchAsSecondVoter(leader, forMs: TimeoutExtension.MaxMs / 2);
+        Assert.Equal(QuorumRole.Leader, leader.Machine.Role);
+        Assert.False(leader.HasLeaderContact);
+
+        FetchAsSecondVoter(leader, forMs: TimeoutExtension.MaxMs);
+        Assert.NotEqual(QuorumRole.Leader, leader.Machine.Role);
+    }
+
+    [Fact]
     public void A_leader_that_waits_longer_for_its_majority_renews_no_observers_contact_meanwhile()
     {
         var leader = StallLeader();
@@ -138,6 +178,16 @@ public sealed class SlowQuorumTests
         response.NodeEndpoints = [new() { NodeId = 2, Host = search.To.Host, Port = search.To.Port }];
         observer.Respond(search, response);
         Assert.Equal(2, observer.Machine.LeaderId);
+    }
+
+    private static void FetchAsSecondVoter(MachineFixture leader, int forMs)
+    {
+        var machine = leader.Machine;
+        for (var endMs = leader.NowMs + forMs; leader.NowMs < endMs;)
+        {
+            leader.Ask<FetchResponse>(Fetch(2, machine.Epoch, machine.Log.EndOffset, machine.Epoch));
+            leader.AdvanceMs(leader.Settings.FetchMaxWaitMs);
+        }
     }
 
     private static MachineFixture StallLeader()
