@@ -112,7 +112,7 @@ public sealed class DataDirectories : IDisposable
         var ballast = new Ballast(loggers.CreateLogger(NodeLog.Category));
         foreach (var path in AllPathsOf(configuration))
         {
-            ballast.Release(path);
+            ballast.ReleaseUnlessInUse(path);
         }
 
         var logs = new LogDirectories();

@@ -89,6 +89,20 @@ public sealed class AdminTests(SharedNode started) : IClassFixture<SharedNode>
     }
 
     [Fact]
+    public void A_start_on_a_directory_in_use_leaves_the_ballast_of_the_running_node()
+    {
+        // This node has no disk reserve, so it neither creates nor replaces the file.
+        var ballast = Path.Combine(_node.Data, "ballast");
+        File.WriteAllBytes(ballast, new byte[1024]);
+
+        AssertStartupFailsWithOneLine(
+            "in use by another process", "--data", _node.Data, "--listen", "127.0.0.1:0", "--cluster-listen",
+            "127.0.0.1:0");
+
+        Assert.True(File.Exists(ballast));
+    }
+
+    [Fact]
     public void A_node_writes_nothing_to_its_working_directory()
     {
         var folder = Directory.CreateTempSubdirectory("milena-started-in-");
