@@ -26,6 +26,8 @@ public sealed record ProgramResult(string Command, int ExitCode, string Output, 
 /// <summary>Runs a program to its end. <see cref="RunningProgram"/> is for one that runs beside the test.</summary>
 public static class ExternalProgram
 {
+    private const int MaxReportedCharacters = 50_000;
+
     /// <inheritdoc cref="RunAsync(ProcessStartInfo, byte[], TimeSpan?)"/>
     public static ProgramResult Run(string program, params string[] arguments) =>
         Run(new ProcessStartInfo(program, arguments));
@@ -64,12 +66,20 @@ public static class ExternalProgram
         {
             process.Kill(entireProcessTree: true);
             // The pipes close with the last process that holds them, which may have left the tree.
-            await Task.WhenAny(error, Task.Delay(TimeSpan.FromSeconds(5))).ConfigureAwait(false);
+            var printed = Task.WhenAll(output, error);
+            await Task.WhenAny(printed, Task.Delay(TimeSpan.FromSeconds(5))).ConfigureAwait(false);
             throw new TimeoutException(
-                $"{command} did not end within {limit}: {(error.IsCompleted ? await error : "")}");
+                $"{command} did not end within {limit}: {GetEndIfRead(output)}{GetEndIfRead(error)}");
         }
 
         return new ProgramResult(command, process.ExitCode, await output, await error);
+    }
+
+    /// <summary>The end of a program's output shows how far it got.</summary>
+    private static string GetEndIfRead(Task<string> reading)
+    {
+        var text = reading.IsCompletedSuccessfully ? reading.Result : "";
+        return text[Math.Max(0, text.Length - MaxReportedCharacters)..];
     }
 
     private static async Task WriteAsync(StreamWriter pipe, byte[]? input)
