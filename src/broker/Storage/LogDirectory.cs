@@ -110,25 +110,27 @@ public sealed partial class LogDirectory : IDisposable
     /// </summary>
     /// <param name="clusterId">The cluster that this node belongs to.</param>
     /// <param name="problem">If the result is false, a sentence that explains why.</param>
+    /// <param name="heldLock">The directory's lock, if the caller has it already. This method takes it over.</param>
     public static bool TryOpen(
         string path,
         string clusterId,
         int nodeId,
         LogEnvironment environment,
         out LogDirectory? directory,
-        out string problem)
+        out string problem,
+        IDisposable? heldLock = null)
     {
         directory = null;
         path = Path.GetFullPath(path);
-        IDisposable? directoryLock = null;
+        var directoryLock = heldLock;
         try
         {
             var disk = environment.Disk;
             disk.CreateFolder(path);
-            directoryLock = disk.TryLock(Path.Combine(path, LockFile));
+            directoryLock ??= disk.TryLock(Path.Combine(path, LockFile));
             if (directoryLock is null)
             {
-                problem = $"The log directory '{path}' is already in use by another process.";
+                problem = DescribeLockConflict(path);
                 return false;
             }
             var isNew = !disk.FileExists(Path.Combine(path, MetaProperties.FileName));
@@ -156,6 +158,9 @@ public sealed partial class LogDirectory : IDisposable
             return false;
         }
     }
+
+    public static string DescribeLockConflict(string path) =>
+        $"The log directory '{path}' is already in use by another process.";
 
     /// <summary>
     /// Writes the broker's new epoch into the clean-shutdown marker, if the marker exists. A process that ends before

@@ -78,6 +78,7 @@ internal sealed record NodeBootstrap(
         var system = await CreateSystemAsync(configuration, tls, transport, logs);
         try
         {
+            using var locks = DirectoryLocks.Take(DataDirectories.AllPathsOf(configuration));
             var quorumHost = (configuration.QuorumListen ?? configuration.ClusterListen).Host;
             var quorumEndpoint = new QuorumEndpoint(VoterList.EndpointName, quorumHost, (ushort)transport.Port);
             var self = new LocalNodeIdentity(configuration.NodeId, quorumEndpoint);
@@ -87,7 +88,7 @@ internal sealed record NodeBootstrap(
                 PhysicalDisk.Instance, time, logger);
             var identity = await bootstrap.FindAsync(stopping);
             configuration = configuration.WithNodeId(identity.NodeId);
-            var directories = DataDirectories.Open(configuration, identity.ClusterId, logs, recordTime);
+            var directories = DataDirectories.Open(configuration, identity.ClusterId, locks, logs, recordTime);
             backups.Save();
             return new NodeBootstrap(
                 configuration, system, transport, self, identity, directories, knownClusterId is null)

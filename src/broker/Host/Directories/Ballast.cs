@@ -40,34 +40,12 @@ internal sealed partial class Ballast(ILogger log)
         }
     }
 
-    /// <summary>Deletes the file before a start, unless it belongs to a node that is running.</summary>
-    public void ReleaseUnlessInUse(string directory) => ChangeFile(directory, path =>
-    {
-        if (File.Exists(path) && !IsInUse(directory))
-        {
-            File.Delete(path);
-        }
-    });
-
-    private void Release(string directory)
+    public void Release(string directory)
     {
         if (Directory.Exists(directory))
         {
             ChangeFile(directory, File.Delete);
         }
-    }
-
-    private static bool IsInUse(string directory)
-    {
-        // Locking would create a missing lock file, for which a full disk may have no room.
-        var lockPath = Path.Combine(directory, LogDirectory.LockFile);
-        if (!File.Exists(lockPath))
-        {
-            return false;
-        }
-
-        using var directoryLock = PhysicalDisk.Instance.TryLock(lockPath);
-        return directoryLock is null;
     }
 
     private static void AllocateIfMissing(string path, long bytes)

@@ -105,14 +105,18 @@ public sealed class DataDirectories : IDisposable
     /// <exception cref="StartupException">
     /// A directory belongs to another node or is in use, or no directory is writable.
     /// </exception>
-    public static DataDirectories Open(
-        NodeConfiguration configuration, string clusterId, ILoggerFactory loggers, TimeProvider time)
+    internal static DataDirectories Open(
+        NodeConfiguration configuration,
+        string clusterId,
+        DirectoryLocks locks,
+        ILoggerFactory loggers,
+        TimeProvider time)
     {
         // Delete the ballast files, because log recovery may need their space. The first disk check recreates them.
         var ballast = new Ballast(loggers.CreateLogger(NodeLog.Category));
-        foreach (var path in AllPathsOf(configuration))
+        foreach (var path in AllPathsOf(configuration).Where(path => !locks.MayBeInUse(path)))
         {
-            ballast.ReleaseUnlessInUse(path);
+            ballast.Release(path);
         }
 
         var logs = new LogDirectories();
@@ -128,7 +132,7 @@ public sealed class DataDirectories : IDisposable
             var problems = new List<string?>();
             foreach (var path in GetLogPaths(configuration))
             {
-                problems.Add(OpenLogDirectory(logs, path, clusterId, configuration.NodeId, environment));
+                problems.Add(OpenLogDirectory(logs, path, locks, clusterId, configuration.NodeId, environment));
             }
 
             if (logs.All.IsEmpty)
@@ -142,7 +146,7 @@ public sealed class DataDirectories : IDisposable
                 return new DataDirectories(logs, shared, ownsMetadata: false, environment);
             }
 
-            var metadata = OpenMetadataDirectory(metadataPath, clusterId, configuration.NodeId, environment);
+            var metadata = OpenMetadataDirectory(metadataPath, locks, clusterId, configuration.NodeId, environment);
             return new DataDirectories(logs, metadata, ownsMetadata: true, environment);
         }
         catch
@@ -184,9 +188,10 @@ public sealed class DataDirectories : IDisposable
     }
 
     private static LogDirectory OpenMetadataDirectory(
-        string path, string clusterId, int nodeId, LogEnvironment environment)
+        string path, DirectoryLocks locks, string clusterId, int nodeId, LogEnvironment environment)
     {
-        if (!LogDirectory.TryOpen(path, clusterId, nodeId, environment, out var directory, out var problem))
+        var heldLock = locks.HandOver(path);
+        if (!LogDirectory.TryOpen(path, clusterId, nodeId, environment, out var directory, out var problem, heldLock))
         {
             throw CreateOpenError(problem);
         }
@@ -196,9 +201,15 @@ public sealed class DataDirectories : IDisposable
 
     /// <returns>The disk error if the directory had to be skipped; null if it was opened.</returns>
     private static string? OpenLogDirectory(
-        LogDirectories logs, string path, string clusterId, int nodeId, LogEnvironment environment)
+        LogDirectories logs,
+        string path,
+        DirectoryLocks locks,
+        string clusterId,
+        int nodeId,
+        LogEnvironment environment)
     {
-        if (LogDirectory.TryOpen(path, clusterId, nodeId, environment, out var directory, out var problem))
+        var heldLock = locks.HandOver(path);
+        if (LogDirectory.TryOpen(path, clusterId, nodeId, environment, out var directory, out var problem, heldLock))
         {
             logs.Add(directory!);
             return null;
@@ -212,7 +223,7 @@ public sealed class DataDirectories : IDisposable
         return problem;
     }
 
-    private static StartupException CreateOpenError(string problem, Exception? cause = null) =>
+    internal static StartupException CreateOpenError(string problem, Exception? cause = null) =>
         new($"{problem} Give this node a directory of its own with --data.", cause);
 
     private static List<string> GetLogPaths(NodeConfiguration configuration) =>

@@ -54,6 +54,23 @@ public sealed class StartupErrorTests
     }
 
     [Fact]
+    public async Task A_node_that_waits_for_its_cluster_keeps_another_one_out_of_its_directory()
+    {
+        await using var cluster = new InProcessCluster(1, 2);
+        var first = cluster.StartAsync(1);
+        var data = cluster.FolderOf(1);
+        await Wait.UntilAsync(() => File.Exists(Path.Combine(data, BootstrapFile.FileName)));
+
+        var rejected = await Assert.ThrowsAsync<StartupException>(() => cluster.StartAsync(2, folder: data));
+
+        Assert.Contains("in use by another process", rejected.Message);
+        await Task.WhenAll(first, cluster.StartAsync(2)).InTime();
+        await cluster.StopAsync(1);
+        await cluster.StartAsync(1);
+        await cluster[1].WhenBrokersAreAsync(1, 2);
+    }
+
+    [Fact]
     public async Task An_unresolvable_advertised_host_fails_startup()
     {
         await using var cluster = new InProcessCluster(1, 2);
