@@ -13,7 +13,9 @@ public sealed class Checker
     private readonly PartitionHistory _history;
     private readonly IReadOnlyList<ReplicaLog> _replicas;
     private readonly bool _ordered;
-    private readonly Dictionary<Value, TimeSpan> _firstSeen = [];
+
+    /// <summary>Only violations need these times, and a campaign at full load has tens of millions.</summary>
+    private readonly Lazy<Dictionary<Value, TimeSpan>> _firstSeen;
 
     /// <summary>The distinct record lists. Identical replicas share one list, which is checked only once.</summary>
     private readonly IReadOnlyList<IReadOnlyList<Placed>> _logs;
@@ -30,10 +32,7 @@ public sealed class Checker
             .. replicas.Select(replica => replica.Records)
                 .Distinct<IReadOnlyList<Placed>>(ReferenceEqualityComparer.Instance),
         ];
-        foreach (var placed in history.Acknowledged.Concat(history.Reads.Values.SelectMany(reads => reads)))
-        {
-            _firstSeen.TryAdd(placed.Value, placed.At);
-        }
+        _firstSeen = new(CollectFirstSeenTimes);
     }
 
     /// <param name="ordered">The writers were idempotent: no value may come twice or out of its order.</param>
@@ -64,6 +63,17 @@ public sealed class Checker
         }
 
         return checker._violations;
+    }
+
+    private Dictionary<Value, TimeSpan> CollectFirstSeenTimes()
+    {
+        var times = new Dictionary<Value, TimeSpan>();
+        foreach (var placed in _history.Acknowledged.Concat(_history.Reads.Values.SelectMany(reads => reads)))
+        {
+            times.TryAdd(placed.Value, placed.At);
+        }
+
+        return times;
     }
 
     /// <summary>A record counts once, however many replicas lack it and whoever saw it.</summary>
@@ -105,7 +115,7 @@ public sealed class Checker
             {
                 AddViolation(
                     ViolationKind.OffsetReused,
-                    _firstSeen.GetValueOrDefault(value, at),
+                    _firstSeen.Value.GetValueOrDefault(value, at),
                     $"offset {offset} showed {values[offset]} and {value}");
             }
         }
@@ -125,7 +135,7 @@ public sealed class Checker
                 {
                     AddViolation(
                         ViolationKind.Missed,
-                        _firstSeen.GetValueOrDefault(record.Value, TimeSpan.MaxValue),
+                        _firstSeen.Value.GetValueOrDefault(record.Value, TimeSpan.MaxValue),
                         $"{reader} never saw {record.Value} at offset {record.Offset}");
                 }
             }
@@ -167,7 +177,7 @@ public sealed class Checker
 
     private void FindDuplicatesAndReordering(string where, IReadOnlyList<Placed> records)
     {
-        if (!_ordered)
+        if (!_ordered || NumbersAscendForEachWriter(records))
         {
             return;
         }
@@ -176,7 +186,7 @@ public sealed class Checker
         var last = new Dictionary<int, long>();
         foreach (var (offset, value, at) in records)
         {
-            var seen = _firstSeen.GetValueOrDefault(value, at);
+            var seen = _firstSeen.Value.GetValueOrDefault(value, at);
             if (!offsets.TryAdd(value, offset))
             {
                 AddViolation(
@@ -192,6 +202,23 @@ public sealed class Checker
 
             last[value.Writer] = value.Number;
         }
+    }
+
+    /// <summary>Rules out duplicates and reordering without a table of all values.</summary>
+    private static bool NumbersAscendForEachWriter(IReadOnlyList<Placed> records)
+    {
+        var lastNumbers = new Dictionary<int, long>();
+        foreach (var (_, value, _) in records)
+        {
+            if (lastNumbers.TryGetValue(value.Writer, out var lastNumber) && value.Number <= lastNumber)
+            {
+                return false;
+            }
+
+            lastNumbers[value.Writer] = value.Number;
+        }
+
+        return true;
     }
 
     private void FindDifferences()
