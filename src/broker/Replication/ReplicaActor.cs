@@ -58,7 +58,7 @@ public sealed partial class ReplicaActor : UntypedPersistentActor, IWithTimers
         _leader = new LeaderRole(host, _replica, _role, _acks, sequenceGapGrace, _logger);
         _mirror = new MirrorLeader(host, _replica, _role, _leader, _retention, _logger);
         _appends = new LeaderAppends(host, _replica, _role, _leader, _mirror, _acks, sequenceGapGrace);
-        _follower = new FollowerRole(host, _replica, _role, RunTask);
+        _follower = new FollowerRole(host, _replica, _role);
         _followerAppends = new FollowerAppends(host, _replica, _role, _follower, _retention, _logger);
         _tierRecovery = new TierRecovery(host, _replica, _role, _retention, _logger);
         _truncation = new FailbackTruncation(host, _replica, _role, _mirror, _retention, _logger);
@@ -100,7 +100,7 @@ public sealed partial class ReplicaActor : UntypedPersistentActor, IWithTimers
             case Append append: _appends.OnAppend(append, ((ActorCell)Context).HasMessages); break;
             case LeaderAppends.GatheringEnded: _appends.AppendGathered(); break;
             case FollowerFetched fetched: _leader.OnFollowerFetched(fetched); break;
-            case AppendFetched fetched: _followerAppends.OnAppendFetched(fetched); break;
+            case AppendFetched fetched: OnAppendFetched(fetched); break;
             case Barrier barrier: barrier.Reply.TrySetResult(_replica.Log.LogEndOffset); break;
 
             case LeaderRole.Flushed: _leader.OnFlushed(); break;
@@ -206,6 +206,15 @@ public sealed partial class ReplicaActor : UntypedPersistentActor, IWithTimers
         if (_replica.Leadership == Leadership.None)
         {
             _host.Directory.AnnounceStartFailed(_replica.Id);
+        }
+    }
+
+    private void OnAppendFetched(AppendFetched fetched)
+    {
+        _followerAppends.OnAppendFetched(fetched);
+        if (_follower.IsPausedToFlush)
+        {
+            RunTask(_follower.FlushAndResumeAsync);
         }
     }
 

@@ -73,6 +73,10 @@ internal sealed class FollowerAppends(
         }
 
         OnAppendFetched(fetched);
+        if (follower.IsPausedToFlush)
+        {
+            await follower.FlushAndResumeAsync();
+        }
     }
 
     public Task OnTruncateAsync(Truncate truncate) => ChangeLogUnlessStaleAsync(
@@ -166,7 +170,7 @@ internal sealed class FollowerAppends(
 
         AdoptLeaderOffsets(fetched);
         host.Logs.FlushIfDue(log);
-        follower.FlushIfJoining(fetched.HighWatermark);
+        follower.PauseIfJoining(fetched.HighWatermark);
         if (log.MustFlush)
         {
             return new FollowResult { Flushed = host.Logs.FlushRecordsAsync(log) };

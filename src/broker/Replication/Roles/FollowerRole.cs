@@ -6,10 +6,7 @@ namespace Milena.Replication;
 /// Decides when a follower fetches. It pauses for lack of disk space, for a repair, and for a flush before it joins the
 /// ISR.
 /// </summary>
-/// <param name="runSuspended">
-/// Runs a task in the actor's context, and keeps its mailbox suspended until the task ends.
-/// </param>
-internal sealed class FollowerRole(ReplicaHost host, Replica replica, ReplicaRole role, Action<Func<Task>> runSuspended)
+internal sealed class FollowerRole(ReplicaHost host, Replica replica, ReplicaRole role)
 {
     /// <summary>The leader epoch in which this follower last paused for lack of disk space.</summary>
     private int _pausedInEpoch = -1;
@@ -46,6 +43,9 @@ internal sealed class FollowerRole(ReplicaHost host, Replica replica, ReplicaRol
         }
     }
 
+    /// <summary>If true, the actor must run <see cref="FlushAndResumeAsync"/> before its next message.</summary>
+    public bool IsPausedToFlush { get; private set; }
+
     public void ConfirmCopiedCompaction() => _compactionConfirmedInEpoch = role.Epoch;
 
     public void Follow(PartitionRegistration registration)
@@ -76,11 +76,11 @@ internal sealed class FollowerRole(ReplicaHost host, Replica replica, ReplicaRol
     }
 
     /// <summary>
-    /// Flushes a replica that a reassignment adds, once it has caught up and before its next fetch. That fetch may
-    /// bring it into the ISR and end the reassignment, which deletes the old, durable replicas. The fetcher's other
-    /// partitions do not wait for the flush.
+    /// Pauses a replica that a reassignment adds, once it has caught up, so that it is flushed before its next fetch.
+    /// That fetch may bring it into the ISR and end the reassignment, which deletes the old, durable replicas. The
+    /// fetcher's other partitions do not wait for the flush.
     /// </summary>
-    public void FlushIfJoining(long leaderHighWatermark)
+    public void PauseIfJoining(long leaderHighWatermark)
     {
         if (!_isBeingAdded || _hasFlushedToJoin || replica.Log.LogEndOffset < leaderHighWatermark)
         {
@@ -94,14 +94,17 @@ internal sealed class FollowerRole(ReplicaHost host, Replica replica, ReplicaRol
         }
 
         host.Fetchers.Unfollow(replica);
-        runSuspended(async () =>
+        IsPausedToFlush = true;
+    }
+
+    public async Task FlushAndResumeAsync()
+    {
+        IsPausedToFlush = false;
+        await host.Logs.FlushAsync(replica.Log);
+        if (replica.Log.Failure is null)
         {
-            await host.Logs.FlushAsync(replica.Log);
-            if (replica.Log.Failure is null)
-            {
-                StartFetching(Position);
-            }
-        });
+            StartFetching(Position);
+        }
     }
 
     /// <summary>

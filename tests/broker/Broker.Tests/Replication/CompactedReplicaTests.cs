@@ -54,6 +54,30 @@ public sealed class CompactedReplicaTests
     }
 
     [Fact]
+    public async Task A_new_replica_that_catches_up_with_a_compacted_segment_is_flushed_without_a_restart()
+    {
+        const int batchesPerSegment = 5;
+        await using var cluster = Start();
+        cluster.Controller.CreateTopic("moved", 1, [1, 3]);
+        var moved = new TopicPartition("moved", 0);
+        for (var batch = 0; batch < batchesPerSegment; batch++)
+        {
+            await cluster.AppendAsync(moved, Batch("alice", $"{batch}"));
+        }
+
+        // The high watermark stays at the end of the first segment, so one fetch reaches it.
+        cluster.Network.Cut(1, 3);
+        await cluster.Nodes[1].AppendAsync(moved, Batch("bob", "here"), acks: 1);
+        await Wait.UntilAsync(() => cluster.Nodes[1].Find(moved)!.Log.CleanedOffset == batchesPerSegment);
+
+        cluster.Controller.BeginReassignment(moved, [1, 3, 2]);
+
+        await cluster.WhenAsync("broker 2 is in sync", () => cluster.Controller.Find(moved).Isr.Contains(2));
+        Assert.InRange(cluster.Nodes[2].Find(moved)!.Log.RecoveryPoint, batchesPerSegment, long.MaxValue);
+        Assert.DoesNotContain(nameof(Exception), cluster.Nodes[2].NodeOutput.ToString(), StringComparison.Ordinal);
+    }
+
+    [Fact]
     [Trait("Set", "Full")]
     public async Task Followers_restore_a_compacted_record_when_an_unclean_election_discards_its_replacement()
     {
