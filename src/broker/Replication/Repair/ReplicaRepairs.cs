@@ -1,4 +1,4 @@
-using System.Collections.Concurrent;
+using System.Collections.Immutable;
 using Microsoft.Extensions.Logging;
 using Milena.Model;
 using Milena.Storage;
@@ -45,13 +45,15 @@ public sealed class ReplicaRepairs : IDisposable
         CutByFollower,
     }
 
+    private sealed record Loss(ReplicaId Id, DamagedRange Range, DamageKind Kind, LostMarker? Marker = null);
+
     private readonly RepairSettings _settings;
     private readonly ReplicaMetadata _metadata;
     private readonly ReplicaDirectory _replicas;
     private readonly ILogger _logger;
     private readonly IWorkThread _thread;
     private readonly CancellationTokenSource _stopping = new();
-    private readonly ConcurrentQueue<(ReplicaId Id, DamagedRange Range, DamageKind Kind)> _lostRanges = new();
+    private ImmutableArray<Loss> _losses = [];
     private long _repairedSegmentCount;
 
     internal ReplicaRepairs(
@@ -90,8 +92,8 @@ public sealed class ReplicaRepairs : IDisposable
         {
             var damaged = _replicas.All.SelectMany(
                 replica => GetDamagedRanges(replica.Log),
-                (replica, range) => (replica.Id, Range: range, Kind: DamageKind.Unreadable));
-            foreach (var (id, range, kind) in damaged.Concat(_lostRanges))
+                (replica, range) => new Loss(replica.Id, range, DamageKind.Unreadable));
+            foreach (var (id, range, kind, _) in damaged.Concat(_losses))
             {
                 if (_metadata.PartitionOf(id) is { } partition)
                 {
@@ -159,7 +161,7 @@ public sealed class ReplicaRepairs : IDisposable
 
     internal void OnLost(Replica replica, DamagedRange range)
     {
-        _lostRanges.Enqueue((replica.Id, range, DamageKind.LostRecords));
+        AddLoss(new Loss(replica.Id, range, DamageKind.LostRecords));
         ReplicationEvents.RecordsLost(_logger, replica.TopicPartition, range.From, range.To - 1, range.Reason);
     }
 
@@ -172,12 +174,25 @@ public sealed class ReplicaRepairs : IDisposable
         ReportLossOnce(replica, offset, reason, DamageKind.CutByFollower);
 
     /// <summary>Reports a transaction that is still open where its producer's next one begins.</summary>
-    internal void OnMarkerLost(Replica replica, long producerId, long firstOffset, long nextFirstOffset)
+    internal void OnMarkerLost(Replica replica, LostMarker marker, long nextFirstOffset)
     {
-        var reason = $"producer {producerId} has begun its next transaction, whose outcome now applies to both";
-        var range = new DamagedRange(firstOffset, nextFirstOffset, reason);
-        _lostRanges.Enqueue((replica.Id, range, DamageKind.LostMarker));
-        ReplicationEvents.MarkerLost(_logger, replica.TopicPartition, firstOffset, reason);
+        var reason = $"producer {marker.ProducerId} has begun its next transaction, whose outcome now applies to both";
+        var range = new DamagedRange(marker.FirstOffset, nextFirstOffset, reason);
+        AddLoss(new Loss(replica.Id, range, DamageKind.LostMarker, marker));
+        ReplicationEvents.MarkerLost(_logger, replica.TopicPartition, marker.FirstOffset, reason);
+    }
+
+    /// <summary>Withdraws the reports of the markers that a follower is about to copy.</summary>
+    internal void WithdrawFoundMarkers(Replica replica, ReadOnlySpan<byte> batches)
+    {
+        foreach (var loss in _losses)
+        {
+            if (loss.Id == replica.Id && loss.Marker is { } marker && marker.IsFoundIn(batches, replica.Log))
+            {
+                ImmutableInterlocked.Update(ref _losses, losses => losses.Remove(loss));
+                ReplicationEvents.MarkerFound(_logger, replica.TopicPartition, loss.Range.From);
+            }
+        }
     }
 
     /// <summary>An addition to the reason of a loss at the log's end; empty if no transaction is open.</summary>
@@ -211,12 +226,14 @@ public sealed class ReplicaRepairs : IDisposable
 
     private void ReportLossOnce(Replica replica, long offset, string reason, DamageKind kind)
     {
-        var loss = (replica.Id, new DamagedRange(offset, offset, reason), kind);
-        if (!_lostRanges.Contains(loss))
+        var loss = new Loss(replica.Id, new DamagedRange(offset, offset, reason), kind);
+        if (!_losses.Contains(loss))
         {
-            _lostRanges.Enqueue(loss);
+            AddLoss(loss);
         }
     }
+
+    private void AddLoss(Loss loss) => ImmutableInterlocked.Update(ref _losses, losses => losses.Add(loss));
 
     private static IEnumerable<DamagedRange> GetDamagedRanges(Log log) =>
         FindLostEnd(log) is { } lostEnd ? log.Damage.Append(lostEnd) : log.Damage;

@@ -156,6 +156,7 @@ internal sealed class FollowerAppends(
         else
         {
             AlignEmptyLog(batches);
+            host.Repairs.WithdrawFoundMarkers(replica, batches);
             var result = log.AppendAsFollower(batches, fetched.At.LeaderEpoch);
             if (result.Error != ErrorCode.None)
             {

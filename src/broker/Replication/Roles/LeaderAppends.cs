@@ -316,7 +316,8 @@ internal sealed class LeaderAppends(
         {
             if (withLostMarker is { } transaction)
             {
-                host.Repairs.OnMarkerLost(replica, transaction.ProducerId, transaction.FirstOffset, result.BaseOffset);
+                var marker = new LostMarker(transaction.ProducerId, transaction.FirstOffset, transaction.NextEpoch);
+                host.Repairs.OnMarkerLost(replica, marker, result.BaseOffset);
             }
 
             AcknowledgeOrEnqueue(append, result);

@@ -37,6 +37,32 @@ public sealed partial class DamageRepairTests
         Assert.Contains("producer 7", report.Range.Reason, StringComparison.Ordinal);
     }
 
+    /// <remarks>A marker in epoch 2 ends the next transaction, so the first one has indeed lost its marker.</remarks>
+    [Theory]
+    [InlineData(1, false)]
+    [InlineData(2, true)]
+    public async Task A_replaced_leader_withdraws_its_report_if_its_successor_has_the_marker(
+        short markerEpoch, bool staysReported)
+    {
+        await using var cluster = Start(NoScrubbing);
+        await cluster.AppendAsync(Orders, Batches.Idempotent(7, 0, 0, transactional: true));
+        await cluster.WaitUntilInSyncAsync(Orders);
+        cluster.Network.Isolate(1, [TestNetwork.Controller, .. TestCluster.Ids]);
+        cluster.Controller.Hold(1, true);
+        cluster.Controller.Fence(1);
+        await cluster.AppendAsync(Orders, Batches.Marker(7, markerEpoch, commit: false));
+        var replaced = cluster.Nodes[1];
+        await replaced.AppendAsync(Orders, Batches.Idempotent(7, 1, 0, transactional: true), timeoutMs: 50);
+        Assert.True(Assert.Single(replaced.Host.Repairs.Damage).LacksMarker);
+
+        cluster.Network.HealAll();
+        cluster.Controller.Hold(1, false);
+        cluster.Controller.Unfence(1);
+        await cluster.WaitUntilInSyncAsync(Orders);
+
+        Assert.Equal(staysReported, replaced.Host.Repairs.Damage.Any());
+    }
+
     [Theory]
     [InlineData(1)]
     [InlineData(4)]
