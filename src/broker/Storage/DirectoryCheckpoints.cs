@@ -221,10 +221,10 @@ internal sealed class DirectoryCheckpoints(LogEnvironment environment, string di
 
         var starts = logs()
             .Where(log => log.HasStartToCheckpoint)
-            .Select(log => (Log: log, Offset: log.LogStartOffset))
+            .Select(log => (Log: log, Offset: log.StartOffsetEntry))
             .ToList();
         var entries = starts
-            .Where(start => start.Offset > start.Log.FirstSegmentOffset)
+            .Where(start => start.Offset > 0)
             .Select(start => KeyValuePair.Create(start.Log.TopicPartition, start.Offset));
         Write(_logStartOffsets, entries);
 

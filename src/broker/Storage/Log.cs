@@ -46,13 +46,14 @@ public sealed partial class Log : IDisposable
     private readonly LogRetention _retention;
     private readonly SegmentRepair _repair;
     private readonly EpochEndFile _lastStartOver;
+
+    /// <summary>This log's entry in the checkpoint of start offsets; 0 if it has none.</summary>
     private long _checkpointedStartOffset;
     private KeyIndex? _keys;
 
     private Log(LogFolder folder, LoadedLog loaded, in LogRecovery recovery)
     {
         _folder = folder;
-        _checkpointedStartOffset = loaded.LogStartOffset;
         LeaderEpochs = loaded.LeaderEpochs;
         Recovery = loaded.Report;
         HasRebuiltEpochs = loaded.HasRebuiltEpochs;
@@ -61,6 +62,7 @@ public sealed partial class Log : IDisposable
 
         _offsets = new LogOffsets(loaded.LogStartOffset, recovery.HighWatermark, loaded.LogEndOffset);
         Segments = new LogSegments(folder, _offsets, [.. loaded.Segments], loaded.GapsBelow);
+        _checkpointedStartOffset = StartOffsetEntry;
         _producers = new LogProducers(folder, Segments, _offsets, loaded.Producers);
         _completeness = new LogCompleteness(folder, Segments, _offsets, LeaderEpochs, loaded, recovery);
         _flusher = new LogFlusher(folder, Segments, _offsets, LeaderEpochs, _completeness, loaded.RecoveryPoint);
@@ -205,6 +207,16 @@ public sealed partial class Log : IDisposable
     /// <summary>The first offset that readers may request.</summary>
     public long LogStartOffset => _offsets.Start;
 
+    /// <summary>The entry that the checkpoint of start offsets needs; 0 if the first segment shows the start.</summary>
+    internal long StartOffsetEntry
+    {
+        get
+        {
+            var start = LogStartOffset;
+            return start > FirstSegmentOffset ? start : 0;
+        }
+    }
+
     /// <summary>
     /// The log start offset after a crash of the process. It is below <see cref="LogStartOffset"/> until the directory
     /// has checkpointed that offset.
@@ -250,7 +262,8 @@ public sealed partial class Log : IDisposable
         }
     }
 
-    /// <summary>Called when the log directory has checkpointed this log start offset.</summary>
+    /// <summary>Called when the log directory has written its checkpoint of start offsets.</summary>
+    /// <param name="offset">This log's entry; 0 if it has none.</param>
     internal void OnStartCheckpointed(long offset) => Volatile.Write(ref _checkpointedStartOffset, offset);
 
     // Appending

@@ -179,6 +179,36 @@ public sealed class LogDirectoryTests : IDiskErrorSink
             StringComparison.Ordinal);
     }
 
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public void A_start_that_only_a_removed_segment_had_is_checkpointed_again(bool restarts)
+    {
+        var directory = Open();
+        directory.LoadLogs(_ => new LogSettings(), 1);
+        directory.OpenLog(Orders, new LogSettings()).TruncateFullyAndStartAt(70);
+        directory.WriteCheckpoints();
+        if (restarts)
+        {
+            directory.Close();
+            directory = Open();
+            directory.LoadLogs(_ => new LogSettings(), 1);
+        }
+
+        // A follower does this if its leader's log starts inside a batch.
+        var log = directory.Logs[Orders];
+        log.TruncateFullyAndStartAt(69);
+        log.Append(Batches.Plain(records: 3), 0);
+        log.AdvanceLogStartOffset(70);
+        log.Flush();
+        directory.PersistLogStart(log);
+
+        directory.Dispose();
+        using var reopened = Open();
+        reopened.LoadLogs(_ => new LogSettings(), 1);
+        Assert.Equal(70, reopened.Logs[Orders].LogStartOffset);
+    }
+
     [Fact]
     public void Damaged_checkpoints_are_treated_as_empty()
     {
