@@ -8,8 +8,8 @@ namespace Milena.Replication;
 /// </summary>
 /// <remarks>
 /// A broker without contact takes no new records and fails the waiting appends. Clients then look for the leader,
-/// instead of waiting until their timeout for a broker that cannot commit. Committed records are still served.
-/// Thread-safe.
+/// instead of waiting until their timeout for a broker that cannot commit. Committed records are still served,
+/// except to share groups. Thread-safe.
 /// </remarks>
 public sealed class ControllerContact(TimeProvider time, FailureTimeouts timeouts)
 {

@@ -240,6 +240,13 @@ public sealed class ShareFetchHandler(BrokerContext broker, ShareRequests reques
                 continue;
             }
 
+            if (broker.Replicas.Contact.IsLost)
+            {
+                // A successor may have delivered the records that are still available here. An error would make
+                // consumers give up the records that they hold, also where the quorum only elects a new leader.
+                continue;
+            }
+
             if (remainingRecords <= 0 || remainingBytes <= 0)
             {
                 // The other partitions are still looked up, which fixes where a new group starts in them.

@@ -11,7 +11,7 @@ using Milena.Support;
 
 namespace Milena.Broker.Tests.Replication;
 
-/// <summary>What a share consumer gets when the share coordinator refuses to give the leader its state.</summary>
+/// <summary>What a share consumer gets from a leader that cannot know the group's current state.</summary>
 public sealed class ShareStateErrorTests
 {
     private static readonly TopicPartition Orders = new(TestCluster.Topic, 0);
@@ -26,22 +26,56 @@ public sealed class ShareStateErrorTests
         cluster.Controller.CreateTopic(TopicNames.ShareGroupState, 1, [2]);
         await cluster.WaitUntilInSyncAsync(Orders);
         var leader = cluster.Nodes[1];
-        await using var requests = new BrokerRequests(leader.Host, new RefusingCoordinator(ofCoordinator));
-        var fetch = new ShareFetchRequest
-        {
-            GroupId = "workers",
-            MemberId = "member",
-            MaxWaitMs = (int)Wait.Timeout.TotalMilliseconds,
-            MaxRecords = 1,
-            BatchSize = 1,
-            Topics = [new() { TopicId = leader.Find(Orders)!.Id.TopicId, Partitions = [new() { PartitionIndex = 0 }] }],
-        };
+        await using var requests = new BrokerRequests(leader.Host, new FixedCoordinator(ofCoordinator));
 
         var response = await CreateDispatcher(leader, requests)
-            .DispatchAsync(TestNode.CreateRequestContext(ApiKey.ShareFetch), fetch).AsTask().InTime();
+            .DispatchAsync(TestNode.CreateRequestContext(ApiKey.ShareFetch), CreateFetch(leader)).AsTask().InTime();
 
         Assert.Equal(ofConsumer, ((ShareFetchResponse)response!).Responses[0].Partitions[0].ErrorCode);
     }
+
+    /// <remarks>Its successor may have delivered the records that it still counts as available.</remarks>
+    [Fact]
+    public async Task A_leader_without_quorum_contact_delivers_no_records()
+    {
+        var clock = TestClock.Create();
+        await using var cluster = TestCluster.Start(clockOfFirst: clock, keepsEligibleLeaders: true);
+        cluster.Controller.CreateTopic(TopicNames.ShareGroupState, 1, [2]);
+        await cluster.AppendAsync(Orders, Batches.Plain());
+        await cluster.AppendAsync(Orders, Batches.Plain());
+        var leader = cluster.Nodes[1];
+        await using var requests = new BrokerRequests(leader.Host, new FixedCoordinator(ErrorCode.None));
+        var dispatcher = CreateDispatcher(leader, requests);
+        var context = TestNode.CreateRequestContext(ApiKey.ShareFetch);
+        var fetch = CreateFetch(leader);
+        Assert.Equal([0], await AcquireAsync());
+        fetch.MaxWaitMs = 0;
+
+        leader.LoseQuorumContact(clock);
+        Assert.Empty(await AcquireAsync());
+
+        leader.Host.Contact.Observe(hasLeaderContact: true);
+        Assert.NotEmpty(await AcquireAsync());
+
+        async Task<List<long>> AcquireAsync()
+        {
+            var response = (ShareFetchResponse)(await dispatcher.DispatchAsync(context, fetch).AsTask().InTime())!;
+            fetch.ShareSessionEpoch++;
+            var partitions = response.Responses.SelectMany(topic => topic.Partitions).ToList();
+            Assert.All(partitions, partition => Assert.Equal(ErrorCode.None, partition.ErrorCode));
+            return [.. partitions.SelectMany(partition => partition.AcquiredRecords, (_, range) => range.FirstOffset)];
+        }
+    }
+
+    private static ShareFetchRequest CreateFetch(TestNode leader) => new()
+    {
+        GroupId = "workers",
+        MemberId = "member",
+        MaxWaitMs = (int)Wait.Timeout.TotalMilliseconds,
+        MaxRecords = 1,
+        BatchSize = 1,
+        Topics = [new() { TopicId = leader.Find(Orders)!.Id.TopicId, Partitions = [new() { PartitionIndex = 0 }] }],
+    };
 
     private static RequestDispatcher CreateDispatcher(TestNode node, BrokerRequests requests)
     {
@@ -53,7 +87,7 @@ public sealed class ShareStateErrorTests
         return new RequestDispatcher([handler], AllowAllAuthorizer.Instance);
     }
 
-    private sealed class RefusingCoordinator(ErrorCode error) : ILeaderConnector, ILeaderConnection
+    private sealed class FixedCoordinator(ErrorCode error) : ILeaderConnector, ILeaderConnection
     {
         public Task<ILeaderConnection> ConnectAsync(
             int leader, BrokerEndPoint endPoint, TimeSpan timeout, CancellationToken cancellation) =>
@@ -65,8 +99,9 @@ public sealed class ShareStateErrorTests
             ApiKey key, IRequestMessage request, TimeSpan timeout, CancellationToken cancellation)
             where TResponse : IResponseMessage
         {
-            IResponseMessage response =
-                new ReadShareGroupStateResponse { Results = [new() { Partitions = [new() { ErrorCode = error }] }] };
+            IResponseMessage response = key == ApiKey.WriteShareGroupState
+                ? new WriteShareGroupStateResponse { Results = [new() { Partitions = [new()] }] }
+                : new ReadShareGroupStateResponse { Results = [new() { Partitions = [new() { ErrorCode = error }] }] };
             return Task.FromResult((TResponse)response);
         }
 
