@@ -256,7 +256,15 @@ public sealed class GeneratedRequests(int seed)
         var offset = PickOne(0L, 3, 17, -1);
         var generation = PickOne(-1, -1, -1, 5);
         var member = PickOne("", "", "", "stranger");
-        var metadata = PickOne("", "note", null, new string('m', 5000));
+        var tooLarge = new string('m', 5000);
+        var metadata = PickOne("", "note", null, tooLarge);
+        if (metadata == tooLarge)
+        {
+            // Kafka creates a missing group even for this rejected commit, which changes its later responses.
+            group = $"{group}-rejected";
+            generation = -1;
+        }
+
         var nameInRequest = version >= 10 ? "" : topic;
         return session => new OffsetCommitRequest
         {
