@@ -1,5 +1,6 @@
 using Milena.Client;
 using Milena.Client.Sql;
+using Milena.Operations.Mirrors;
 using Milena.Operations.Tests.Mirrors.Failover.Sites;
 using Milena.Sql.Modules;
 using Milena.Support;
@@ -39,9 +40,20 @@ internal sealed class Query(string name, Deployment deployment)
 
     public Task ResumeAsync() => ExecuteAsync(deployment.Active, $"RESUME {_id};");
 
-    /// <summary>Waits until the mirror has resumed the query.</summary>
-    public Task WhenResumedAsync() =>
-        Wait.WhenAsync(() => deployment.Target!.RunRoundAsync(Deployment.Mirror), async () => !await IsPausedAsync());
+    /// <summary>
+    /// Waits until the mirror has resumed the query. If the query has never committed at the source, the mirror's
+    /// status asks for a RESUME instead.
+    /// </summary>
+    public async Task WhenResumedAsync()
+    {
+        await Wait.WhenAsync(
+            () => deployment.Target!.RunRoundAsync(Deployment.Mirror),
+            async () => !await IsPausedAsync() || await LacksOffsetsAsync());
+        if (await LacksOffsetsAsync())
+        {
+            await ResumeAsync();
+        }
+    }
 
     public async Task<bool> IsPausedAsync()
     {
@@ -64,4 +76,10 @@ internal sealed class Query(string name, Deployment deployment)
     }
 
     private static SqlClient Connect(Site site) => new($"{site.UrlOf(SqlModule.Port)}");
+
+    private async Task<bool> LacksOffsetsAsync() =>
+        (await deployment.Target!.Admin.MirrorStatusAsync())
+            .SelectMany(status => status.Rounds)
+            .SelectMany(round => round.Notes)
+            .Any(note => note.Subject == _id && note.Text.Contains("has no offsets", StringComparison.Ordinal));
 }
