@@ -55,7 +55,7 @@ public sealed class GroupCoordinator : ICoordinator
         _offsetReplay = new OffsetReplay(_groups);
         _offsetCommits = new OffsetCommits(settings, _groups);
         _offsetFetcher = new OffsetFetcher(_groups);
-        _offsetCopyHandler = new OffsetCopyHandler(settings, _groups);
+        _offsetCopyHandler = new OffsetCopyHandler(settings, _groups, _shareGroups);
         _expiry = new OffsetExpiry(settings, _groups);
         _admin = new GroupAdmin(settings, _groups);
     }

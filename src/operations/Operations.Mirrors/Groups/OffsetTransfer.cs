@@ -191,6 +191,7 @@ internal sealed class OffsetTransfer(MirrorContext context, IEnumerable<MirrorTo
         Dictionary<string, IReadOnlyDictionary<TopicPartition, CommittedOffset>> held, CancellationToken cancellation)
     {
         var changes = new Dictionary<string, List<MirroredOffsetChange>>();
+        var groupsToRetry = new List<string>();
         var areShare = false;
         var starts = await PartitionOffsets.FindAsync(
             context.Own,
@@ -205,19 +206,32 @@ internal sealed class OffsetTransfer(MirrorContext context, IEnumerable<MirrorTo
                 AddWarning(
                     group.Id,
                     $"Its offsets are not copied: this cluster has a {group.Stored.Type} group with this id. Delete that group.");
+                continue;
             }
-            else if (await PrepareChangesAsync(
-                group,
-                source[group.Id],
-                held.GetValueOrDefault(group.Id),
-                starts,
-                cancellation) is { Count: > 0 } groupChanges)
+
+            var (groupChanges, movedOffsets) =
+                PrepareChanges(group, source[group.Id], held.GetValueOrDefault(group.Id), starts);
+            if (group.IsShare && movedOffsets.Count > 0)
+            {
+                if (!await TryRecordFirstCopiesAsync(group, groupChanges, cancellation))
+                {
+                    groupsToRetry.Add(group.Id);
+                    continue;
+                }
+
+                if (Errors.ContainsKey(group.Id) || !await TryMoveSharesAsync(group, movedOffsets, cancellation))
+                {
+                    continue;
+                }
+            }
+
+            if (groupChanges.Count > 0)
             {
                 changes[group.Id] = groupChanges;
             }
         }
 
-        return await ApplyChangesAsync(changes, areShare, cancellation).ConfigureAwait(false);
+        return [.. groupsToRetry, .. await ApplyChangesAsync(changes, areShare, cancellation).ConfigureAwait(false)];
     }
 
     /// <summary>Sets a group's offsets, and preserves their metadata and recorded source offsets.</summary>
@@ -270,12 +284,11 @@ internal sealed class OffsetTransfer(MirrorContext context, IEnumerable<MirrorTo
         }
     }
 
-    private async Task<List<MirroredOffsetChange>> PrepareChangesAsync(
+    private (List<MirroredOffsetChange> Changes, Dictionary<TopicPartition, long> MovedOffsets) PrepareChanges(
         LocalGroup group,
         Dictionary<TopicPartition, CommittedOffset> source,
         IReadOnlyDictionary<TopicPartition, CommittedOffset>? released,
-        IReadOnlyDictionary<TopicPartition, long> starts,
-        CancellationToken cancellation)
+        IReadOnlyDictionary<TopicPartition, long> starts)
     {
         var changes = new List<MirroredOffsetChange>();
         var movedOffsets = new Dictionary<TopicPartition, long>();
@@ -309,13 +322,29 @@ internal sealed class OffsetTransfer(MirrorContext context, IEnumerable<MirrorTo
             }
         }
 
-        var mustMoveShares = group.IsShare && movedOffsets.Count > 0;
-        if (mustMoveShares && !await TryMoveSharesAsync(group, movedOffsets, cancellation).ConfigureAwait(false))
+        return (changes, movedOffsets);
+    }
+
+    /// <summary>
+    /// Records a share group's first start offsets before they are set. A start offset without such a record counts as
+    /// this cluster's own, and is never replaced. A cutover or a crash between the two writes must not leave one.
+    /// </summary>
+    /// <remarks>
+    /// The caller sends the changes again afterwards, because an older coordinator takes none for a missing group. A
+    /// current one skips them then, which costs one more pass.
+    /// </remarks>
+    /// <returns>False if the group or a topic has changed meanwhile.</returns>
+    private async Task<bool> TryRecordFirstCopiesAsync(
+        LocalGroup group, List<MirroredOffsetChange> changes, CancellationToken cancellation)
+    {
+        var firstCopies = changes.FindAll(change => change.Former is null);
+        if (firstCopies.Count == 0)
         {
-            return [];
+            return true;
         }
 
-        return changes;
+        var changedGroups = await ApplyChangesAsync(new() { [group.Id] = firstCopies }, areShare: true, cancellation);
+        return changedGroups.Count == 0;
     }
 
     private bool IsCommittedOnBothSides(TopicPartition partition, MirroredOffset local, CommittedOffset source)

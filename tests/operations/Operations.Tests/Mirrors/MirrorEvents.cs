@@ -20,6 +20,9 @@ internal static class MirrorEvents
     public static Task RunRoundAsync(this MilenaTestBroker own, string mirror, string? kind = null) =>
         WhenRoundCompletesAsync(own, mirror, kind, skipPause: true).InTime($"a round of the mirror {mirror}");
 
+    public static MirrorContext FindMirrorContext(this MilenaTestBroker own, string mirror) =>
+        own.RunningNodes().First().Context.Get<MirrorsService>().FindContext(mirror)!;
+
     /// <summary>
     /// Starts a round now, and reads a value after it and after each later round, until the value is the expected one.
     /// </summary>

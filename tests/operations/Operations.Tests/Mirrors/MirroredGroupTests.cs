@@ -1,6 +1,7 @@
 using Milena.Client;
 using Milena.Model;
 using Milena.Operations.Mirrors;
+using Milena.Operations.Mirrors.Groups;
 using Milena.Protocol;
 using Milena.Support;
 using Milena.Testing;
@@ -247,15 +248,16 @@ public sealed class MirroredGroupTests(TwoClusters clusters) : IAsyncLifetime
     {
         var name = await StartAsync("g-shares");
         await Source.Admin.AlterConfigAsync(ConfigResource.Group(name), "share.isolation.level", "read_committed");
-        await StartAtAsync(Source, 3);
+        await SetSourceStartAsync(name, 3);
         await clusters.Target.RunRoundAsync(name);
         Assert.Equal(
             "read_committed",
             (await Target.Admin.DescribeConfigsAsync(ConfigResource.Group(name)))["share.isolation.level"].Value);
-        await clusters.Target.WhenRoundsYieldAsync(name, MirrorEvents.Groups, StartOffsetAsync, start => start == 3);
+        await clusters.Target.WhenRoundsYieldAsync(
+            name, MirrorEvents.Groups, () => ReadTargetStartAsync(name), start => start == 3);
 
         await clusters.PauseAsync(name);
-        await StartAtAsync(Source, 6);
+        await SetSourceStartAsync(name, 6);
         await using (var consumer = Target.CreateShareConsumer<string, string>([name], name))
         {
             Assert.Equal([6, 7, 8, 9], await consumer.Take(4).Select(record => record.Offset).ToListAsync(_timeout));
@@ -264,14 +266,27 @@ public sealed class MirroredGroupTests(TwoClusters clusters) : IAsyncLifetime
 
         await Target.Admin.ResumeMirrorAsync(name);
         await clusters.Target.RunRoundAsync(name);
-        Assert.Equal(10, await StartOffsetAsync());
+        Assert.Equal(10, await ReadTargetStartAsync(name));
+    }
 
-        async Task StartAtAsync(MilenaClient cluster, long offset) =>
-            (await cluster.Admin.AlterShareOffsetsAsync(
-                name, new Dictionary<TopicPartition, long> { [new(name, 0)] = offset })).ThrowIfFailed();
+    [Fact]
+    public async Task A_share_group_keeps_following_if_its_topic_changes_state_during_its_first_copy()
+    {
+        var name = await StartAsync("g-first-share");
+        await clusters.PauseAsync(name);
+        await SetSourceStartAsync(name, 3);
+        // This pass began before the topic's last change of state, as when a cutover begins.
+        var context = clusters.Target.FindMirrorContext(name);
+        var stale = new OffsetTransfer(context, context.Topics.Select(topic => topic with { Epoch = topic.Epoch - 1 }));
+        var localGroups = await stale.ReadLocalGroupsAsync([name], areShare: true, _timeout);
+        var sourceOffsets = await stale.ReadSourceAsync([name], areShare: true, _timeout);
+        Assert.Equal([name], await stale.WriteAsync(localGroups, sourceOffsets, held: [], _timeout));
 
-        async Task<long> StartOffsetAsync() =>
-            (await Target.Admin.ListShareOffsetsAsync([name]))[name].GetValueOrDefault(new(name, 0)).Offset;
+        await SetSourceStartAsync(name, 6);
+        await Target.Admin.ResumeMirrorAsync(name);
+
+        await clusters.Target.WhenRoundsYieldAsync(
+            name, MirrorEvents.Groups, () => ReadTargetStartAsync(name), start => start == 6);
     }
 
     [Fact]
@@ -328,6 +343,13 @@ public sealed class MirroredGroupTests(TwoClusters clusters) : IAsyncLifetime
 
     private static bool HasNote(MirrorStatus status, string text) =>
         status.Rounds.SelectMany(round => round.Notes).Any(note => note.Text.Contains(text, StringComparison.Ordinal));
+
+    private async Task SetSourceStartAsync(string name, long offset) =>
+        (await Source.Admin.AlterShareOffsetsAsync(
+            name, new Dictionary<TopicPartition, long> { [new(name, 0)] = offset })).ThrowIfFailed();
+
+    private async Task<long> ReadTargetStartAsync(string name) =>
+        (await Target.Admin.ListShareOffsetsAsync([name]))[name].GetValueOrDefault(new(name, 0)).Offset;
 
     private async Task<string> StartAsync(string name, params (string Name, string Value)[] settings)
     {

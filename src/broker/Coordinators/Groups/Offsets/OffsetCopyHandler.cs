@@ -14,7 +14,7 @@ namespace Milena.Coordinators.Groups.Offsets;
 /// The share coordinators store the offsets of a share group. This coordinator only records which of those offsets the
 /// mirror has copied.
 /// </remarks>
-internal sealed class OffsetCopyHandler(GroupSettings settings, GroupTable groups)
+internal sealed class OffsetCopyHandler(GroupSettings settings, GroupTable groups, ShareGroups shareGroups)
 {
     private const long NoOffset = -1;
 
@@ -74,8 +74,8 @@ internal sealed class OffsetCopyHandler(GroupSettings settings, GroupTable group
             return ErrorCode.OffsetMetadataTooLarge;
         }
 
-        var isShareGroup = group is ShareGroup;
-        if (groupRequest.Changes.Count > 0 && groupRequest.IsShare != isShareGroup)
+        var isOfOtherKind = group is not null && groupRequest.IsShare != (group is ShareGroup);
+        if (groupRequest.Changes.Count > 0 && isOfOtherKind)
         {
             return ErrorCode.GroupIdNotFound;
         }
@@ -148,12 +148,20 @@ internal sealed class OffsetCopyHandler(GroupSettings settings, GroupTable group
         var next = CreateChangedOffset(former, change, topic.Id, step.WallTimeMs);
         remainingBytes -= OffsetRecords.MaxBytesOfOffset(groupRequest.GroupId, topic.Name, next.Metadata)
             + OffsetRecords.MaxBytesOfSource;
+        if (group is null && groupRequest.IsShare)
+        {
+            // The new group's record has the group id and fewer other fields than an offset's.
+            remainingBytes -= OffsetRecords.MaxBytesOfOffset(groupRequest.GroupId, topic.Name, next.Metadata);
+        }
+
         if (remainingBytes < 0)
         {
             return false;
         }
 
-        group ??= groups.GetOrCreateForOffsets(groupRequest.GroupId);
+        group ??= groupRequest.IsShare
+            ? shareGroups.CreateEmptyGroup(groupRequest.GroupId, step)
+            : groups.GetOrCreateForOffsets(groupRequest.GroupId);
         group.Offsets.Set(topic.Name, change.PartitionIndex, next);
         step.Effects.Append(OffsetRecords.OfOffset(group.Id, topic.Name, change.PartitionIndex, next));
         return true;

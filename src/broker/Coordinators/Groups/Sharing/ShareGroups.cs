@@ -7,12 +7,14 @@ namespace Milena.Coordinators.Groups.Sharing;
 internal sealed class ShareGroups : IGroupKind
 {
     private readonly ShareWork _stateCalls = new();
+    private readonly GroupTable _groups;
     private readonly ShareGroupReplay _replay;
     private readonly ShareHeartbeats _heartbeats;
     private readonly ShareOffsets _offsets;
 
     public ShareGroups(ShareMembershipSettings settings, GroupTable groups)
     {
+        _groups = groups;
         _replay = new ShareGroupReplay(groups, _stateCalls);
         _heartbeats = new ShareHeartbeats(settings, groups, _stateCalls);
         _offsets = new ShareOffsets(groups, _stateCalls);
@@ -42,6 +44,15 @@ internal sealed class ShareGroups : IGroupKind
             default:
                 return false;
         }
+    }
+
+    /// <summary>Creates a group without members and start offsets.</summary>
+    public ShareGroup CreateEmptyGroup(string id, in Step step)
+    {
+        var group = new ShareGroup(id, _stateCalls);
+        _groups.Set(group);
+        step.Effects.Append(ShareGroupRecords.OfEpoch(group));
+        return group;
     }
 
     public bool Replay(short keyType, ReadOnlyMemory<byte> key, byte[]? value) => _replay.Apply(keyType, key, value);
