@@ -12,6 +12,7 @@ namespace Milena.Repository.Tests;
 /// empty, so that a stale package cannot be restored instead of the new one.
 /// </summary>
 [Collection(BuildScript.Collection)]
+[Trait("Set", "Full")]
 public sealed partial class PackagesTests : IDisposable
 {
     private readonly string _folder = Directory.CreateTempSubdirectory("milena-packages-").FullName;
@@ -36,7 +37,6 @@ public sealed partial class PackagesTests : IDisposable
     /// NuGet cache, which was filled by building the repository.
     /// </remarks>
     [SkippableFact]
-    [Trait("Set", "Full")]
     public async Task The_packages_work_as_their_pages_say()
     {
         Skip.IfNot(TestProfile.IsNightly, "it packs all packages and builds with them; PROFILE=nightly has it");

@@ -20,6 +20,7 @@ namespace Milena.Streams.Integration.Tests;
 /// <summary>
 /// Tests streams applications in a .NET generic host, querying and controlling them as a web controller would.
 /// </summary>
+[Trait("Set", "Full")]
 public sealed class HostedApplicationTests(BrokerFixture milena) : IClassFixture<BrokerFixture>, IDisposable
 {
     private const int Words = 12;

@@ -5,6 +5,7 @@ using Milena.Support;
 namespace Milena.Streams.Integration.Tests;
 
 /// <summary>Starts an application whose offsets and internal topics have parted while it was stopped.</summary>
+[Trait("Set", "Full")]
 public sealed class StateCheckTests(BrokerFixture milena) : IClassFixture<BrokerFixture>
 {
     private readonly string _id = Guid.NewGuid().ToString("N")[..8];

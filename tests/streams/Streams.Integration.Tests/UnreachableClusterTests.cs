@@ -5,6 +5,7 @@ using Milena.Testing;
 namespace Milena.Streams.Integration.Tests;
 
 /// <summary>Tests an application that starts while its cluster is down.</summary>
+[Trait("Set", "Full")]
 public sealed class UnreachableClusterTests
 {
     [Fact]

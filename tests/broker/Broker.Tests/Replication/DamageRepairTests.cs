@@ -7,6 +7,7 @@ using Milena.Support;
 namespace Milena.Broker.Tests.Replication;
 
 /// <summary>File damage on one broker must not lose or change records; the broker repairs it from replicas.</summary>
+[Trait("Set", "Full")]
 public sealed partial class DamageRepairTests
 {
     private static readonly TopicPartition Orders = new(TestCluster.Topic, 0);
@@ -32,7 +33,6 @@ public sealed partial class DamageRepairTests
     /// <remarks>The seed determines the steps, but not the interleaving of threads.</remarks>
     [Theory]
     [MemberData(nameof(Seeds))]
-    [Trait("Set", "Full")]
     public async Task Any_damage_to_the_files_of_one_broker_is_never_served_and_is_repaired(int seed)
     {
         await using var cluster = Start(Scrubbing, seed, ("log.flush.interval.messages", "1"));
@@ -75,7 +75,6 @@ public sealed partial class DamageRepairTests
 
     [Theory]
     [MemberData(nameof(FewSeeds))]
-    [Trait("Set", "Full")]
     public async Task A_damaged_compacted_log_is_repaired_without_losing_or_reviving_a_key(int seed)
     {
         await using var cluster = CompactedReplicaTests.Start(seed);
@@ -155,7 +154,6 @@ public sealed partial class DamageRepairTests
     }
 
     [Fact]
-    [Trait("Set", "Full")]
     public async Task The_last_ISR_member_with_a_lost_tail_waits_for_other_replicas_instead_of_truncating_them()
     {
         await using var cluster = Start(NoScrubbing);

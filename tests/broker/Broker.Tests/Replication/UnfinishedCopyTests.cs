@@ -9,6 +9,7 @@ namespace Milena.Broker.Tests.Replication;
 /// Broker 2 copies a compacted log from broker 1. Its first segment lacks alice's old value, because of a new value
 /// some segments later.
 /// </summary>
+[Trait("Set", "Full")]
 public sealed class UnfinishedCopyTests
 {
     private const int OtherKeys = 12;

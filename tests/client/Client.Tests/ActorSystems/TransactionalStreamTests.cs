@@ -8,6 +8,7 @@ using Milena.Support;
 
 namespace Milena.Client.Tests.ActorSystems;
 
+[Trait("Set", "Full")]
 public sealed class TransactionalStreamTests(NodeFixture node) : StreamTest(node)
 {
     private const int RecordsPerPartition = 100;

@@ -6,6 +6,7 @@ namespace Milena.Client.Tests.Consuming;
 /// Checks the guarantees of KIP-54, KIP-429 and KIP-881 on seeded random groups. For small groups, the result is
 /// compared with every possible assignment.
 /// </summary>
+[Trait("Set", "Full")]
 public sealed partial class AssignorTests
 {
     private static readonly int Seeds = Environment.GetEnvironmentVariable("PROFILE") == "nightly" ? 20_000 : 600;

@@ -7,6 +7,7 @@ using Milena.Support;
 
 namespace Milena.Client.Tests.HostedServices;
 
+[Trait("Set", "Full")]
 public sealed partial class HostedConsumerTests(NodeFixture node) : HostTest(node)
 {
     private static readonly HostedConsumerOptions FastRetries = new()

@@ -5,6 +5,7 @@ using Milena.Support.Nodes;
 namespace Milena.MultiNode.Tests.Membership;
 
 /// <summary>Tests how the metadata quorum grows to three voters, and keeps them.</summary>
+[Trait("Set", "Full")]
 public sealed class QuorumGrowthTests
 {
     [Fact]
@@ -36,7 +37,6 @@ public sealed class QuorumGrowthTests
     }
 
     [Fact]
-    [Trait("Set", "Full")]
     public async Task A_decommissioned_leader_gives_its_vote_to_an_observer()
     {
         await using var cluster = await InProcessCluster.StartedAsync(3);

@@ -10,6 +10,7 @@ namespace Milena.Connect.Integration.Tests.Runtime;
 /// Tests a sink that is unaware of forks. A fork, listed in the topic setting <c>milena.forks</c>, marks a log offset
 /// from which offsets may have been reused for different records. The value of each test record is its log offset.
 /// </summary>
+[Trait("Set", "Full")]
 public sealed class SinkForkTests(ConnectInTest connect) : IClassFixture<ConnectInTest>
 {
     /// <summary>

@@ -9,6 +9,7 @@ using Milena.Support;
 
 namespace Milena.Connect.Integration.Tests.Runtime;
 
+[Trait("Set", "Full")]
 public sealed class SinkTaskTests(ConnectInTest connect) : IClassFixture<ConnectInTest>
 {
     private const string Sink = "Milena.Connect.Integration.Tests.Runtime.Plugins.KeepingSink";

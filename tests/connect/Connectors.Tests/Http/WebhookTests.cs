@@ -8,6 +8,7 @@ using Milena.Support;
 
 namespace Milena.Connectors.Tests.Http;
 
+[Trait("Set", "Full")]
 public class WebhookTests
 {
     private static readonly HttpClient Client = new() { Timeout = Wait.Timeout };

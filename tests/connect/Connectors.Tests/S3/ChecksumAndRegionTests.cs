@@ -8,6 +8,7 @@ using Milena.ObjectStorage;
 namespace Milena.Connectors.Tests.S3;
 
 /// <summary>Uses mock stores to verify checksums and the signing region, which s3rver doesn't check.</summary>
+[Trait("Set", "Full")]
 public sealed class ChecksumAndRegionTests
 {
     [Theory]

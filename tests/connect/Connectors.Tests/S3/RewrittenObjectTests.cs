@@ -7,6 +7,7 @@ namespace Milena.Connectors.Tests.S3;
 
 /// <summary>Tests the source with objects that a restarted sink has written again, with other boundaries.</summary>
 [Collection(TestStores.Name)]
+[Trait("Set", "Full")]
 public sealed class RewrittenObjectTests(TestStores stores)
 {
     private const string Json = "JsonFormat";
@@ -14,7 +15,6 @@ public sealed class RewrittenObjectTests(TestStores stores)
     private const string Overlap = "overlap of orders";
 
     [SkippableTheory]
-    [Trait("Set", "Full")]
     [MemberData(nameof(TestStores.All), MemberType = typeof(TestStores))]
     public async Task An_earlier_object_that_has_grown_adds_only_its_new_records(string kind)
     {

@@ -10,6 +10,7 @@ namespace Milena.Connectors.Tests.SqlServer;
 /// Runs against the mock, or against the server given to <c>with-a-real-server.sh</c>. An expected record is written as
 /// its operation (r = snapshot read, c = create, u = update, d = delete) and its column values, separated by "|".
 /// </summary>
+[Trait("Set", "Full")]
 public sealed class ChangeTableTests
 {
     [Fact]

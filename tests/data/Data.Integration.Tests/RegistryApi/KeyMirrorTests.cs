@@ -8,6 +8,7 @@ using static Milena.Data.Integration.Tests.RegistryApi.RegistryInTest;
 namespace Milena.Data.Integration.Tests.RegistryApi;
 
 /// <summary>Tests that encryption keys travel with a mirror's schemas.</summary>
+[Trait("Set", "Full")]
 public sealed class KeyMirrorTests(MilenaFixture milena) : IClassFixture<MilenaFixture>, IAsyncLifetime
 {
     private const string Keks = "/dek-registry/v1/keks";

@@ -7,6 +7,7 @@ using static Milena.Data.Integration.Tests.RegistryApi.RegistryInTest;
 namespace Milena.Data.Integration.Tests.RegistryApi;
 
 /// <summary>Compatible versions that give wrong values, or leave fields unencrypted.</summary>
+[Trait("Set", "Full")]
 public sealed class VersionHazardTests(MilenaFixture milena) : IClassFixture<MilenaFixture>
 {
     private const string Users = "/subjects/users-value/versions";

@@ -14,6 +14,7 @@ using static Milena.Data.Integration.Tests.Scheduling.ScheduledTopic;
 
 namespace Milena.Data.Integration.Tests.Scheduling;
 
+[Trait("Set", "Full")]
 public sealed class DeliveryTests(SchedulerNode node) : IClassFixture<SchedulerNode>
 {
     private const string PausedSetting = "milena.schedule.paused";
@@ -399,7 +400,6 @@ public sealed class DeliveryTests(SchedulerNode node) : IClassFixture<SchedulerN
     }
 
     [SkippableFact]
-    [Trait("Set", "Full")]
     public async Task Kcat_schedules_and_cancels_only_with_the_partitioner_of_Java()
     {
         var hasKcat = Environment.GetEnvironmentVariable("PATH")!.Split(Path.PathSeparator)

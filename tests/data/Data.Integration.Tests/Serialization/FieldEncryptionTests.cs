@@ -15,6 +15,7 @@ using Milena.Testing;
 namespace Milena.Data.Integration.Tests.Serialization;
 
 /// <summary>Rules that encrypt, with the key registry of a real registry.</summary>
+[Trait("Set", "Full")]
 public sealed class FieldEncryptionTests(MilenaFixture milena) : IClassFixture<MilenaFixture>, IAsyncLifetime
 {
     private const string Secret = "mysecret";

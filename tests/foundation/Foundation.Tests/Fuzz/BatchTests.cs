@@ -7,6 +7,7 @@ namespace Milena.Foundation.Tests.Fuzz;
 /// Fuzzes the batch validation of the produce path with random batches, corrupt batches, and corrupt batches whose CRC
 /// is correct.
 /// </summary>
+[Trait("Set", "Full")]
 public sealed class BatchTests(Xunit.Abstractions.ITestOutputHelper output)
 {
     private const long NowMs = 1_700_000_000_000;

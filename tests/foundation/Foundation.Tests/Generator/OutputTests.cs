@@ -1,6 +1,7 @@
 namespace Milena.Foundation.Tests.Generator;
 
 /// <summary>Compiles and runs the generated code. Expected hex strings are split at field boundaries.</summary>
+[Trait("Set", "Full")]
 public sealed class OutputTests
 {
     private const string Spec = """

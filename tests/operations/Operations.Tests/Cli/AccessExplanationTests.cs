@@ -31,6 +31,7 @@ public sealed class RuledCluster() : MilenaFixture(new TestBrokerOptions
     },
 });
 
+[Trait("Set", "Full")]
 public sealed partial class AccessExplanationTests(RuledCluster cluster) : IClassFixture<RuledCluster>, IDisposable
 {
     private readonly string _configFile = Path.GetTempFileName();

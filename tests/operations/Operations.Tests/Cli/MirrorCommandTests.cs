@@ -10,6 +10,7 @@ using Milena.Testing;
 
 namespace Milena.Operations.Tests.Cli;
 
+[Trait("Set", "Full")]
 public sealed class MirrorCommandTests(MilenaFixture milena) : CommandTest(milena), IClassFixture<MilenaFixture>
 {
     [Fact]

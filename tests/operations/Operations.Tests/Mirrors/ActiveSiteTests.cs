@@ -10,6 +10,7 @@ namespace Milena.Operations.Tests.Mirrors;
 
 /// <summary>Exactly one site delivers a schedule. A test's mirror and its target topic have one name.</summary>
 [Collection(TwoClusters.Name)]
+[Trait("Set", "Full")]
 public sealed class ActiveSiteTests(TwoClusters clusters) : IAsyncLifetime
 {
     private MilenaTestBroker _source = clusters.Source;

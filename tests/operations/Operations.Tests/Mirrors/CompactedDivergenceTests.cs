@@ -12,6 +12,7 @@ namespace Milena.Operations.Tests.Mirrors;
 /// Compaction on the source must not hide differences between the source's log and the mirror's copy.
 /// </summary>
 [Collection(TwoClusters.Name)]
+[Trait("Set", "Full")]
 public sealed class CompactedDivergenceTests(TwoClusters clusters)
 {
     private long _timestamp;
@@ -146,7 +147,6 @@ public sealed class CompactedDivergenceTests(TwoClusters clusters)
     [Theory]
     [InlineData("compact")]
     [InlineData("delete")]
-    [Trait("Set", "Full")]
     public async Task A_group_offset_is_not_copied_until_a_new_leader_of_its_output_has_caught_up(string policy)
     {
         var name = $"successor-{policy}";

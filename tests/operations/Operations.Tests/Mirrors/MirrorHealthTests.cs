@@ -4,6 +4,7 @@ using Milena.Wire;
 
 namespace Milena.Operations.Tests.Mirrors;
 
+[Trait("Set", "Full")]
 public sealed class MirrorHealthTests
 {
     private static readonly TimeSpan Moment = TimeSpan.FromMilliseconds(100);

@@ -9,6 +9,7 @@ using Milena.Wire;
 
 namespace Milena.Operations.Tests.Mirrors;
 
+[Trait("Set", "Full")]
 public sealed class MirroredAccessTests
 {
     private const string Cluster = "kafka-cluster";

@@ -11,6 +11,7 @@ namespace Milena.Operations.Tests.Mirrors;
 
 /// <summary>Each test has one name for its mirror, its topic and its group. A paused mirror makes no rounds.</summary>
 [Collection(TwoClusters.Name)]
+[Trait("Set", "Full")]
 public sealed class MirroredGroupTests(TwoClusters clusters) : IAsyncLifetime
 {
     private static readonly ConsumerOptions Members = new()

@@ -4,6 +4,7 @@ namespace Milena.Repository.Tests.Architecture;
 /// An exception silently ends a task that is never awaited, so every background loop must run under
 /// <c>SupervisedLoop</c>.
 /// </summary>
+[Trait("Set", "Full")]
 public sealed class BackgroundLoopTests
 {
     /// <summary>The loops that need no supervision, each with the reason.</summary>

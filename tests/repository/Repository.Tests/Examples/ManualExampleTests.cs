@@ -6,6 +6,7 @@ namespace Milena.Repository.Tests.Examples;
 /// <summary>
 /// Every C# example of the manual compiles. What a page takes for granted is declared in <c>Given/PAGE.txt</c>.
 /// </summary>
+[Trait("Set", "Full")]
 public sealed partial class ManualExampleTests
 {
     private static readonly string[] Projects =

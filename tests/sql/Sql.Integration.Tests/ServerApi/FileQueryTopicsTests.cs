@@ -7,6 +7,7 @@ namespace Milena.Sql.Integration.Tests.ServerApi;
 
 /// <summary>Tests that a query from a file tells restored topics from those that were created again.</summary>
 /// <remarks>Another log id stands for a copy with new offsets, and a fork for a copy that has kept them.</remarks>
+[Trait("Set", "Full")]
 public sealed class FileQueryTopicsTests(BrokerFixture broker) : IClassFixture<BrokerFixture>, IDisposable
 {
     private const long ForkId = 2_000_000_000;

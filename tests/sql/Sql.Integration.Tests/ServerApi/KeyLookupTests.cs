@@ -18,6 +18,7 @@ using Milena.Wire;
 namespace Milena.Sql.Integration.Tests.ServerApi;
 
 /// <summary>A query has the same result through a key index as by a scan.</summary>
+[Trait("Set", "Full")]
 public sealed class KeyLookupTests(BrokerFixture broker) : IClassFixture<BrokerFixture>
 {
     private const int Partitions = 3;

@@ -4,6 +4,7 @@ using Milena.Support;
 
 namespace Milena.Sql.Integration.Tests.ServerApi;
 
+[Trait("Set", "Full")]
 public sealed class NexmarkTests(BrokerFixture broker) : IClassFixture<BrokerFixture>, IDisposable
 {
     private readonly string _folder = Directory.CreateTempSubdirectory("milena-nexmark-").FullName;

@@ -5,6 +5,7 @@ using Milena.Sql.Server;
 
 namespace Milena.Sql.Integration.Tests.ServerApi;
 
+[Trait("Set", "Full")]
 public sealed class QueriesFileTests(BrokerFixture broker) : IClassFixture<BrokerFixture>, IDisposable
 {
     private const string Statements = """

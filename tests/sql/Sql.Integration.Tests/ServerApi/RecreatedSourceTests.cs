@@ -3,6 +3,7 @@ using Milena.Client;
 namespace Milena.Sql.Integration.Tests.ServerApi;
 
 /// <summary>A source, topic or query inherits nothing from an earlier one with the same name.</summary>
+[Trait("Set", "Full")]
 public sealed class RecreatedSourceTests(BrokerFixture broker) : IClassFixture<BrokerFixture>
 {
     [Fact]

@@ -21,6 +21,7 @@ namespace Milena.Sql.Tests.Limits;
 /// Calls every function, operator and cast with large arguments, and verifies that its allocations stay within the
 /// statement's memory budget.
 /// </summary>
+[Trait("Set", "Full")]
 public sealed class FunctionMemoryTests
 {
     /// <summary>Tolerance for small calls, for a statement's unreserved allowance, and for exception objects.</summary>

@@ -10,6 +10,7 @@ namespace Milena.Sql.Tests.Views;
 /// Compares random views with the equivalent pull queries, under updates, deletions, late records, multiple partitions
 /// and killed tasks.
 /// </summary>
+[Trait("Set", "Full")]
 public sealed class ViewOracleTests
 {
     private const int QueriesPerSeed = 25;
@@ -64,7 +65,6 @@ public sealed class ViewOracleTests
     }
 
     [SkippableFact]
-    [Trait("Set", "Full")]
     public void Views_have_the_results_of_PostgreSQL()
     {
         Skip.IfNot(PostgreSqlServer.IsInstalled, "PostgreSQL is not installed.");

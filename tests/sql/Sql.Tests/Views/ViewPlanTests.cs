@@ -3,6 +3,7 @@ using Milena.Sql.Views;
 
 namespace Milena.Sql.Tests.Views;
 
+[Trait("Set", "Full")]
 public sealed class ViewPlanTests
 {
     private const long StartMs = 1_700_000_000_000;

@@ -8,6 +8,7 @@ using Milena.Testing;
 
 namespace Milena.Data.Integration.Tests.RestApi.V3;
 
+[Trait("Set", "Full")]
 public sealed class ProduceRecordTests(MilenaFixture milena) : IClassFixture<MilenaFixture>
 {
     [Fact]

@@ -12,6 +12,7 @@ namespace Milena.Operations.Tests.Mirrors.Back;
 /// and the topic then follows the source again.
 /// </summary>
 [Collection(TwoClusters.Name)]
+[Trait("Set", "Full")]
 public sealed class FailbackTests(TwoClusters clusters) : IAsyncLifetime
 {
     private string? _mirror;

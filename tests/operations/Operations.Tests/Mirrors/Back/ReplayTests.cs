@@ -6,6 +6,7 @@ using Milena.Support;
 namespace Milena.Operations.Tests.Mirrors.Back;
 
 [Collection(TwoClusters.Name)]
+[Trait("Set", "Full")]
 public sealed class ReplayTests(TwoClusters clusters)
 {
     private readonly Replays _replays = new(clusters.Target.Client, clusters.Source.BootstrapServers);

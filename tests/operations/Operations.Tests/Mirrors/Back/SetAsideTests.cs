@@ -10,6 +10,7 @@ namespace Milena.Operations.Tests.Mirrors.Back;
 
 /// <summary>Tests failback to a source that has records of its own. Each mirror has its topic's name.</summary>
 [Collection(TwoClusters.Name)]
+[Trait("Set", "Full")]
 public sealed class SetAsideTests(TwoClusters clusters) : IAsyncLifetime
 {
     private string _name = $"aside-{Guid.NewGuid():N}";

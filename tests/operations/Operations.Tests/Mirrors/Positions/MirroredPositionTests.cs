@@ -15,6 +15,7 @@ namespace Milena.Operations.Tests.Mirrors.Positions;
 /// simulates mirror lag.
 /// </summary>
 [Collection(TwoClusters.Name)]
+[Trait("Set", "Full")]
 public sealed class MirroredPositionTests(TwoClusters clusters) : IAsyncLifetime
 {
     private readonly CancellationToken _timeout = Wait.Token();
