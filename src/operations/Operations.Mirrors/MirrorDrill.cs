@@ -172,15 +172,16 @@ public sealed record MirrorDrill(
         Dictionary<TopicPartition, PartitionBounds> bounds)
     {
         var (kind, name) = ClassifyGroup(group, isConnector);
+        var offsets = group.Offsets.Concat(group.PendingFirstCopies).ToDictionary();
 
         // A commit without an offset only stores metadata, such as the marks of dead letters.
-        var read = group.Offsets.Where(commit => commit.Value.Offset >= 0)
+        var read = offsets.Where(commit => commit.Value.Offset >= 0)
             .ToLookup(commit => commit.Key.Topic, commit => commit.Key);
         foreach (var topic in topics.Where(topic => read.Contains(topic.Name)))
         {
             foreach (var partition in read[topic.Name].Concat(OffsetCut.FindUnread(topic, group, isForced: true)))
             {
-                var localOffset = group.Offsets.GetValueOrDefault(partition);
+                var localOffset = offsets.GetValueOrDefault(partition);
                 long? resumeOffset = bounds.TryGetValue(partition, out var partitionBounds)
                     ? PositionRule.AtSwitch(localOffset?.Offset, partitionBounds)
                     : null;

@@ -40,7 +40,7 @@ public sealed class GroupCoordinator : ICoordinator
     public GroupCoordinator(GroupSettings settings, Func<Guid> newGuid, Func<MetadataImage>? cluster = null)
     {
         _cluster = cluster ?? (() => MetadataImage.Empty);
-        _shareGroups = new ShareGroups(settings.Share, _groups);
+        _shareGroups = new ShareGroups(settings.Share, _groups, settings.MaxBatchBytes);
         // Order matters: the consumer and streams handlers may convert an empty group to a classic group, so they
         // must see a request before the classic handler does.
         _kinds =

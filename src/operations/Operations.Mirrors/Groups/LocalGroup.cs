@@ -14,6 +14,10 @@ internal sealed record LocalGroup(
     /// <summary>Whether the local group is a share group and the source's group is not, or vice versa.</summary>
     public bool IsOfOtherKind => Stored.Type.Length > 0 && IsShare != (Stored.Type == OffsetTransfer.ShareType);
 
+    /// <summary>A share group's first start offsets that the mirror has recorded, but could not set yet.</summary>
+    public IEnumerable<KeyValuePair<TopicPartition, MirroredOffset>> PendingFirstCopies =>
+        Stored.Offsets.Where(copy => copy.Value.IsCopied && !Offsets.ContainsKey(copy.Key));
+
     /// <param name="errors">Gets the errors of the groups that cannot be read. They are left out.</param>
     public static async Task<List<LocalGroup>> ReadAsync(
         AdminClient own,

@@ -7,7 +7,7 @@ namespace Milena.Operations.Mirrors.Groups;
 
 /// <summary>
 /// Corrects local group offsets without contacting the source. Caps offsets that lie beyond a cutover's end offset, and
-/// adds missing offsets for partitions that were created later.
+/// adds missing offsets, such as those of partitions that were created later.
 /// </summary>
 internal static class OffsetCut
 {
@@ -57,6 +57,12 @@ internal static class OffsetCut
                 context.Own, [.. unread], OffsetSpec.Earliest, cancellation))
             {
                 offsets[partition] = PositionRule.AtSwitch(null, transfer.BoundsOf(partition, start));
+            }
+
+            // The source cannot be asked for these again, and without them the group might begin at the end.
+            foreach (var (partition, copy) in group.PendingFirstCopies.Where(copy => transfer.IsBeingForced(copy.Key)))
+            {
+                offsets[partition] = PositionRule.AtSwitch(copy.Offset, transfer.BoundsOf(partition, start: 0));
             }
 
             // A share group with members takes new start offsets only in the topics of a forced cutover.

@@ -110,6 +110,10 @@ internal sealed class OffsetTransfer(MirrorContext context, IEnumerable<MirrorTo
         return topic.State == MirrorState.Switched ? null : 0;
     }
 
+    /// <summary>Whether this pass belongs to a forced cutover of the partition.</summary>
+    public bool IsBeingForced(TopicPartition partition) =>
+        SealedEndOffsets.ContainsKey(partition) && _topics[partition.Topic].IsBeingForced();
+
     public PartitionBounds BoundsOf(TopicPartition partition, long start) =>
         new(start, Math.Max(start, FindCommonEndOffset(partition) ?? 0), _topics[partition.Topic].HasFlowedBack());
 
@@ -252,7 +256,9 @@ internal sealed class OffsetTransfer(MirrorContext context, IEnumerable<MirrorTo
         var changes = new List<MirroredOffsetChange>();
         foreach (var (partition, offset) in offsets)
         {
-            if (group.Offsets.TryGetValue(partition, out var former))
+            var former = group.Offsets.GetValueOrDefault(partition)
+                ?? group.Stored.Offsets.GetValueOrDefault(partition);
+            if (former is not null)
             {
                 var change = CreateChange(group, partition, new(offset, former.Metadata), former.SourceOffset);
                 changes.Add(change with { IsCopied = former.IsCopied });
@@ -330,6 +336,7 @@ internal sealed class OffsetTransfer(MirrorContext context, IEnumerable<MirrorTo
     /// this cluster's own, and is never replaced. A cutover or a crash between the two writes must not leave one.
     /// </summary>
     /// <remarks>
+    /// The record follows the source for as long as the start offset cannot be set, because a forced cutover uses it.
     /// The caller sends the changes again afterwards, because an older coordinator takes none for a missing group. A
     /// current one skips them then, which costs one more pass.
     /// </remarks>
@@ -337,7 +344,8 @@ internal sealed class OffsetTransfer(MirrorContext context, IEnumerable<MirrorTo
     private async Task<bool> TryRecordFirstCopiesAsync(
         LocalGroup group, List<MirroredOffsetChange> changes, CancellationToken cancellation)
     {
-        var firstCopies = changes.FindAll(change => change.Former is null);
+        var firstCopies = changes.FindAll(
+            change => change.Former is null || !group.Offsets.ContainsKey(new(change.Topic.Name, change.Partition)));
         if (firstCopies.Count == 0)
         {
             return true;

@@ -290,6 +290,57 @@ public sealed class MirroredGroupTests(TwoClusters clusters) : IAsyncLifetime
             name, MirrorEvents.Groups, () => ReadTargetStartAsync(name), start => start == 6);
     }
 
+    [Theory]
+    [InlineData(1, 1)]
+    [InlineData(9, 5)]
+    public async Task A_forced_cutover_sets_a_share_groups_pending_first_start_offset(long atSource, long expected)
+    {
+        var name = $"g-pending-share-{atSource}";
+        var otherTopic = $"other-{name}";
+        await Target.Admin.CreateTopicAsync(otherTopic, partitions: 1);
+        await SendAsync(Target, otherTopic, 1);
+        await SetStartAsync(Target, name, otherTopic, 0);
+        // A group with a member takes no start offsets.
+        await using var member = Target.CreateShareConsumer<string, string>([otherTopic], name);
+        await member.FirstAsync(_timeout);
+        await using var source = await MilenaTestBroker.StartAsync(new TestBrokerOptions { Topics = [name] });
+        await SendAsync(source.Client, name, 5);
+        await SetStartAsync(source.Client, name, name, 3);
+        await Target.Admin.StartMirrorAsync(
+            name, TwoClusters.SettingsOf(source, name, ("groups", name), ("groups.readers", name)));
+        _mirror = name;
+        await clusters.Target.WhenCopiedAsync(name, end: 5);
+        await clusters.Target.WhenReportedAsync(
+            name, MirrorEvents.Groups, status => HasWarning(status, "pending while it has members"));
+        await SetStartAsync(source.Client, name, name, atSource);
+        await clusters.Target.RunRoundAsync(name);
+        var drilled = Assert.Single((await MirrorDrill.RunAsync(Target, name, _timeout)).Positions);
+        Assert.Equal(expected, drilled.ContinuesAt);
+        await source.KillAsync();
+
+        await Target.Admin.SwitchMirrorAsync(name, [name], now: true, Wait.Timeout);
+
+        var starts = (await Target.Admin.ListShareOffsetsAsync([name]))[name];
+        Assert.Equal(expected, Assert.Contains(new TopicPartition(name, 0), starts).Offset);
+    }
+
+    [Fact]
+    public async Task A_forced_cutover_does_not_bring_back_a_share_groups_deleted_start_offset()
+    {
+        var name = await StartAsync("g-deleted-share");
+        await SetSourceStartAsync(name, 3);
+        await clusters.Target.WhenRoundsYieldAsync(
+            name, MirrorEvents.Groups, () => ReadTargetStartAsync(name), start => start == 3);
+        await clusters.PauseAsync(name);
+        (await Source.Admin.DeleteShareOffsetsAsync(name, [name])).ThrowIfFailed();
+        (await Target.Admin.DeleteShareOffsetsAsync(name, [name])).ThrowIfFailed();
+        await Target.Admin.ResumeMirrorAsync(name);
+
+        await Target.Admin.SwitchMirrorAsync(name, [name], now: true, Wait.Timeout);
+
+        Assert.Empty((await Target.Admin.ListShareOffsetsAsync([name]))[name]);
+    }
+
     [Fact]
     public async Task Without_the_source_consumers_get_the_last_copied_offset_and_cutover_clamps_it()
     {
@@ -345,9 +396,11 @@ public sealed class MirroredGroupTests(TwoClusters clusters) : IAsyncLifetime
     private static bool HasNote(MirrorStatus status, string text) =>
         status.Rounds.SelectMany(round => round.Notes).Any(note => note.Text.Contains(text, StringComparison.Ordinal));
 
-    private async Task SetSourceStartAsync(string name, long offset) =>
-        (await Source.Admin.AlterShareOffsetsAsync(
-            name, new Dictionary<TopicPartition, long> { [new(name, 0)] = offset })).ThrowIfFailed();
+    private static async Task SetStartAsync(MilenaClient cluster, string group, string topic, long offset) =>
+        (await cluster.Admin.AlterShareOffsetsAsync(
+            group, new Dictionary<TopicPartition, long> { [new(topic, 0)] = offset })).ThrowIfFailed();
+
+    private Task SetSourceStartAsync(string name, long offset) => SetStartAsync(Source, name, name, offset);
 
     private async Task<long> ReadTargetStartAsync(string name) =>
         (await Target.Admin.ListShareOffsetsAsync([name]))[name].GetValueOrDefault(new(name, 0)).Offset;

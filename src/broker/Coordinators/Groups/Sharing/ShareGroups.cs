@@ -12,12 +12,12 @@ internal sealed class ShareGroups : IGroupKind
     private readonly ShareHeartbeats _heartbeats;
     private readonly ShareOffsets _offsets;
 
-    public ShareGroups(ShareMembershipSettings settings, GroupTable groups)
+    public ShareGroups(ShareMembershipSettings settings, GroupTable groups, int maxBatchBytes)
     {
         _groups = groups;
         _replay = new ShareGroupReplay(groups, _stateCalls);
         _heartbeats = new ShareHeartbeats(settings, groups, _stateCalls);
-        _offsets = new ShareOffsets(groups, _stateCalls);
+        _offsets = new ShareOffsets(groups, _stateCalls, maxBatchBytes);
     }
 
     public IReadOnlyCollection<short> KeyTypes => _replay.KeyTypes;

@@ -1,4 +1,5 @@
 using Milena.Coordinators.Groups.Assigned;
+using Milena.Coordinators.Groups.Offsets;
 using Milena.Coordinators.Runtime;
 using Milena.Metadata.Image;
 using Milena.Model;
@@ -11,7 +12,7 @@ namespace Milena.Coordinators.Groups.Sharing;
 /// Handles ShareGroupDescribe (API key 77) and the requests that describe, alter and delete the offsets of share groups
 /// (API keys 90 to 92).
 /// </summary>
-internal sealed class ShareOffsets(GroupTable groups, ShareWork work)
+internal sealed class ShareOffsets(GroupTable groups, ShareWork work, int maxBatchBytes)
 {
     private const string BusyMessage = "Another change of the group is under way.";
 
@@ -102,6 +103,13 @@ internal sealed class ShareOffsets(GroupTable groups, ShareWork work)
         {
             step.Effects.Reply(envelope.ReplyTo,
                 new DeleteShareGroupOffsetsResponse { ErrorCode = rejection.Error, ErrorMessage = rejection.Message });
+            return;
+        }
+
+        if (!TryDeleteMirrorCopies(group, request.Topics.Select(topic => topic.TopicName), step))
+        {
+            step.Effects.Reply(envelope.ReplyTo,
+                new DeleteShareGroupOffsetsResponse { ErrorCode = ErrorCode.CoordinatorLoadInProgress });
             return;
         }
 
@@ -241,6 +249,33 @@ internal sealed class ShareOffsets(GroupTable groups, ShareWork work)
         }
 
         return response;
+    }
+
+    /// <summary>
+    /// Deletes what a mirror has recorded of a group's start offsets. A forced cutover would set them again otherwise.
+    /// </summary>
+    /// <returns>False if they do not fit in one batch. Each retry of the client then deletes more.</returns>
+    private bool TryDeleteMirrorCopies(ShareGroup group, IEnumerable<string> topics, in Step step)
+    {
+        // The other half is for the record of the group's states.
+        long remainingBytes = maxBatchBytes / 2;
+        var names = topics.ToHashSet();
+        foreach (var (topic, partitions) in group.Offsets.Topics.Where(copies => names.Contains(copies.Key)).ToArray())
+        {
+            foreach (var partition in partitions.Keys.ToArray())
+            {
+                if (remainingBytes < 0)
+                {
+                    return false;
+                }
+
+                remainingBytes -= OffsetRecords.MaxBytesOfTombstone(group.Id, topic);
+                group.Offsets.Remove(topic, partition);
+                step.Effects.Append(OffsetRecords.OffsetTombstone(group.Id, topic, partition));
+            }
+        }
+
+        return true;
     }
 
     /// <param name="group">The group to change. Valid only if no error is returned.</param>
