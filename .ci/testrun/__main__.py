@@ -26,14 +26,18 @@ def run_tests(profile, part_names, results):
     if profile == 'full':
         if part_names:
             sys.exit('Only PROFILE=nightly has parts.')
-        return runner.run_jobs(plan.plan_full_run(), results)
+        jobs = plan.plan_full_run()
+        runner.record_plan(jobs, results)
+        return runner.run_jobs(jobs, results)
 
     parts = plan.plan_nightly_parts(plan.read_parts())
     for name in part_names:
         if name not in parts:
             sys.exit(f"There is no part '{name}'. The parts are: {' '.join(parts)}")
+    chosen_parts = [parts[name] for name in part_names or parts]
+    runner.record_plan([job for jobs in chosen_parts for job in jobs], results)
     # One after the other: a campaign needs the whole machine.
-    outcomes = [runner.run_jobs(parts[name], results) for name in part_names or parts]
+    outcomes = [runner.run_jobs(jobs, results) for jobs in chosen_parts]
     return all(outcomes)
 
 

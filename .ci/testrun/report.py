@@ -25,6 +25,10 @@ class Result(NamedTuple):
 
 def print_report(folder, profile, waived):
     """Returns whether the run has passed."""
+    if not (folder / 'planned.tsv').exists():
+        print(f'{folder} has no run of the tests.')
+        return False
+
     results = [result for file in sorted(folder.glob('*.trx')) for result in read_results(file)]
     passed = [result for result in results if result.outcome == 'Passed']
     skipped = [result for result in results if result.outcome == 'NotExecuted']
@@ -41,16 +45,28 @@ def print_report(folder, profile, waived):
     missing = print_skipped(skipped, profile, waived)
     failures = [f'tests were skipped for lack of {name}; WAIVE={name} permits that' for name in missing]
     failures += [f'{result.job}: {result.name}: {result.message[:500]}' for result in failed]
-    # A test process that crashes or hangs has no failed result.
-    jobs_with_failed_tests = {result.job for result in failed}
-    for name, _, _, exit_code in jobs:
-        if exit_code != '0' and name not in jobs_with_failed_tests:
-            failures.append(f'{name} ended with exit code {exit_code}; see {folder / name}.log')
+    failures += describe_incomplete_jobs(folder, jobs, results, failed)
 
     for failure in failures:
         print(f'failed: {failure}')
     print(f'{len(passed)} passed, {len(failures)} failed, {len(skipped)} skipped')
     return bool(passed) and not failures
+
+
+def describe_incomplete_jobs(folder, jobs, results, failed):
+    """A test process that crashes, hangs or never starts has no failed result."""
+    exit_codes = {name: exit_code for name, _, _, exit_code in jobs}
+    jobs_with_results = {result.job for result in results}
+    jobs_with_failed_tests = {result.job for result in failed}
+    for (name,) in read_table(folder / 'planned.tsv'):
+        if name in jobs_with_failed_tests:
+            continue
+        if name not in exit_codes:
+            yield f'{name} has not finished'
+        elif exit_codes[name] != '0':
+            yield f'{name} ended with exit code {exit_codes[name]}; see {folder / name}.log'
+        elif name not in jobs_with_results:
+            yield f'{name} has no results'
 
 
 def read_results(file):

@@ -10,9 +10,14 @@ import plan
 HANG_TIMEOUTS = {'full': '10m', 'nightly': '85m'}
 
 
+def record_plan(jobs, results):
+    """Lets the report tell an interrupted run from a complete one."""
+    results.mkdir(parents=True, exist_ok=True)
+    (results / 'planned.tsv').write_text(''.join(f'{job.name}\n' for job in jobs))
+
+
 def run_jobs(jobs, results):
     """Starts the jobs in their order. Returns whether all have passed."""
-    results.mkdir(parents=True, exist_ok=True)
     # Tests also wait, for servers and timeouts. One job more than there are cores fills these gaps.
     jobs_at_once = int(os.environ.get('TEST_JOBS') or len(os.sched_getaffinity(0)) + 1)
     with ThreadPoolExecutor(jobs_at_once) as pool:

@@ -142,10 +142,11 @@ class PlanTests(unittest.TestCase):
 
 
 class ReportTests(unittest.TestCase):
-    def report_test(self, outcome, message, profile='full', waived='', exit_code=0):
+    def report_test(self, outcome, message, profile='full', waived='', exit_code=0, planned='A\n', other_jobs=''):
         """Returns the exit code and the last line for a run of this test and one that passes."""
         folder = Path(self.enterContext(tempfile.TemporaryDirectory()))
-        (folder / 'jobs.tsv').write_text(f'A\t1\t1\t{exit_code}\n')
+        (folder / 'planned.tsv').write_text(planned)
+        (folder / 'jobs.tsv').write_text(f'A\t1\t1\t{exit_code}\n{other_jobs}')
         (folder / 'A.trx').write_text(f"""<TestRun>
             <UnitTestResult testName="A.B.First" outcome="Passed" duration="00:00:01.5" />
             <UnitTestResult testName="A.B.Second" outcome="{outcome}"><Message>{message}</Message></UnitTestResult>
@@ -167,6 +168,11 @@ class ReportTests(unittest.TestCase):
     def test_a_failed_test_and_a_crashed_process_each_count_once(self):
         self.assertEqual((1, '1 passed, 1 failed, 0 skipped'), self.report_test('Failed', 'not equal', exit_code=1))
         self.assertEqual((1, '2 passed, 1 failed, 0 skipped'), self.report_test('Passed', '', exit_code=1))
+
+    def test_a_job_fails_if_it_has_not_finished_or_has_no_results(self):
+        for other_jobs in ('', 'B\t1\t1\t0\n'):
+            report = self.report_test('Passed', '', planned='A\nB\n', other_jobs=other_jobs)
+            self.assertEqual((1, '2 passed, 1 failed, 0 skipped'), report)
 
 
 if __name__ == '__main__':
