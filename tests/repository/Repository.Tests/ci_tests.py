@@ -4,6 +4,7 @@ import hashlib
 import http.server
 import io
 import os
+import re
 import runpy
 import shutil
 import subprocess
@@ -121,6 +122,15 @@ class PlanTests(unittest.TestCase):
             elif not job.filter:
                 projects.append(job.project)
         self.assertCountEqual(plan.PROJECT_FOLDERS, projects)
+
+    def test_each_test_project_of_the_solution_is_found(self):
+        in_solution = re.findall(r'([\w.]+\.Tests)\.csproj', (plan.ROOT / 'Cluster.sln').read_text())
+        self.assertCountEqual(in_solution, plan.PROJECT_FOLDERS, 'A test project belongs in tests/LAYER/NAME.Tests.')
+
+    def test_each_class_that_is_repeated_with_other_file_rules_exists(self):
+        for test_class in plan.SELECTED_DISK_TESTS:
+            file = plan.PROJECT_FOLDERS['Broker.Tests'] / f"{test_class.replace('.', '/')}.cs"
+            self.assertTrue(file.exists(), test_class)
 
     def test_each_test_is_in_one_nightly_part(self):
         parts = plan.read_parts()
