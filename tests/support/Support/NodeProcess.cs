@@ -93,7 +93,10 @@ public sealed class NodeProcess : IDisposable
     /// <summary>Waits until its log, since its last start, has a match.</summary>
     public void AwaitMatch(string pattern) => _program!.AwaitOutput(() => Regex.IsMatch(Output, pattern), pattern);
 
-    public static string Program => Environment.GetEnvironmentVariable("MILENA") ?? Path.GetFullPath(Path.Combine(
+    public static string Program => Environment.GetEnvironmentVariable("MILENA") ?? BuiltProgram;
+
+    /// <summary>The program of this working copy.</summary>
+    public static string BuiltProgram => Path.GetFullPath(Path.Combine(
         AppContext.BaseDirectory,
         "../../../../../../src/Node/bin",
         Configuration,

@@ -17,12 +17,17 @@ internal static class CompareCommand
 
         var options = CompareOptions.Parse(arguments);
         CheckPrerequisites(options);
+        var measurements = new Measurements();
+        if (options.WritesPages)
+        {
+            CreateFigures(options, measurements).CheckConditions(Checkout.Root);
+        }
+
         if (options.BaselineRelease is { } release)
         {
             options = options with { BaselineProgram = ProvideRelease(release) };
         }
 
-        var measurements = new Measurements();
         var table = new ComparisonTable(options, measurements, Console.Out);
         table.PrintHeader();
         new Comparison(options, measurements, ReportRow, stop).MeasureRows();
@@ -61,10 +66,15 @@ internal static class CompareCommand
 
     private static void PublishRow(CompareOptions options, Measurements measurements, string row)
     {
+        var figures = CreateFigures(options with { RowNames = [row] }, measurements);
+        Console.WriteLine($"{row,-15} is written to {string.Join(" and ", figures.WritePages(Checkout.Root))}");
+    }
+
+    private static PublishedFigures CreateFigures(CompareOptions options, Measurements measurements)
+    {
         var machine = new BenchMachine(
             Environment.ProcessorCount, ReadProcessorName(), KafkaCluster.FindVersion(options.KafkaLibraries)!);
-        var figures = new PublishedFigures(options with { RowNames = [row] }, machine, measurements.FindMedian);
-        Console.WriteLine($"{row,-15} is written to {string.Join(" and ", figures.WritePages(Checkout.Root))}");
+        return new PublishedFigures(options, machine, measurements.FindMedian);
     }
 
     private static void CheckPrerequisites(CompareOptions options)

@@ -179,6 +179,11 @@ public sealed record CompareOptions
                 $"The row {impossible.Name} cannot measure {string.Join(", ", Systems)} with --nodes {Nodes}.");
         }
 
+        if (WritesPages && MilenaProgram != NodeProcess.BuiltProgram)
+        {
+            throw CreateUsageError("--write publishes only this working copy's build. Leave out --milena and MILENA.");
+        }
+
         var lacksSystem = new CompareOptions().Systems.Except(Systems).Any(CanRun);
         if (WritesPages && (IsTrial || lacksSystem))
         {

@@ -13,6 +13,7 @@ public sealed class PublishedFigures(
     public const string Manual = "docs/performance.md";
 
     private const string ReadmeSection = "Performance";
+    private const string ConditionsSection = "Beside Kafka";
 
     private static readonly (string Label, string Row, string Unit)[] RequestLines =
     [
@@ -39,6 +40,28 @@ public sealed class PublishedFigures(
 
     private string NodesLabel => IsOneNode ? "one" : "three";
 
+    private string[] Conditions =>
+    [
+        $"{machine.Cores} cores, {machine.Processor}",
+        machine.KafkaVersion,
+        $"medians of {options.Rounds} rounds of {options.Duration.TotalSeconds} s, each system warm",
+    ];
+
+    /// <summary>The pages give one set of conditions for all rows, so only a run of all rows may change it.</summary>
+    /// <param name="root">The working copy.</param>
+    /// <exception cref="BenchException">The other rows were measured under other conditions.</exception>
+    public void CheckConditions(string root)
+    {
+        var recorded = new MarkdownTables(Path.Combine(root, Manual)).ReadCells(ConditionsSection, NodesLabel);
+        if (options.RowNames is not null && !recorded.SequenceEqual(Conditions))
+        {
+            throw new BenchException(
+                $"The other rows' conditions are '{string.Join("; ", recorded)}', and this run's are "
+                    + $"'{string.Join("; ", Conditions)}'. Leave out --rows or --write.",
+                BenchException.Unusable);
+        }
+    }
+
     /// <param name="root">The working copy.</param>
     /// <returns>The pages that were written.</returns>
     /// <exception cref="BenchException">A figure or its cell is missing. No page has changed.</exception>
@@ -46,7 +69,7 @@ public sealed class PublishedFigures(
     {
         var manual = new MarkdownTables(Path.Combine(root, Manual));
         var readme = new MarkdownTables(Path.Combine(root, Readme));
-        FillConditions(manual);
+        manual.SetCells(ConditionsSection, NodesLabel, 1, Conditions);
         foreach (var row in options.Rows)
         {
             FillManual(manual, row);
@@ -130,13 +153,6 @@ public sealed class PublishedFigures(
                 FillRequests(page, row);
                 break;
         }
-    }
-
-    private void FillConditions(MarkdownTables page)
-    {
-        var method = $"medians of {options.Rounds} rounds of {options.Duration.TotalSeconds} s, each system warm";
-        page.SetCells(
-            "Beside Kafka", NodesLabel, 1, $"{machine.Cores} cores, {machine.Processor}", machine.KafkaVersion, method);
     }
 
     private void FillRequests(MarkdownTables page, Row row)

@@ -32,6 +32,7 @@ public sealed class CompareOptionsTests
     [InlineData("--write --warm-up 5 --nodes 3", "--write needs")]
     [InlineData("--write --scale 0.5", "--write needs")]
     [InlineData("--write --systems milena", "--write needs")]
+    [InlineData("--write --milena other", "only this working copy's build")]
     [InlineData("--rows durable,fetch", "not 'fetch'")]
     [InlineData("--systems baseline", "not 'baseline'")]
     [InlineData("--rows commits --systems floor", "cannot measure")]

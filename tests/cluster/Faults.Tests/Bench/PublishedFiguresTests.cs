@@ -13,6 +13,8 @@ public sealed class PublishedFiguresTests : IDisposable
     private const string Readme = PublishedFigures.Readme;
     private const string Manual = PublishedFigures.Manual;
 
+    private static readonly BenchMachine Machine = new(48, "Abacus", "9.9.9");
+
     private static readonly Dictionary<string, double> Medians = new()
     {
         ["milena"] = 888,
@@ -117,13 +119,29 @@ public sealed class PublishedFiguresTests : IDisposable
         Assert.Empty(FindChangedLines(Manual));
     }
 
+    [Fact]
+    public void Only_a_run_of_all_rows_may_change_the_conditions()
+    {
+        var someRows = new CompareOptions { RowNames = ["memory"] };
+        Assert.Contains("Abacus", Assert.Throws<BenchException>(() => CheckConditions(someRows)).Message);
+
+        CheckConditions(new CompareOptions());
+        WritePages(nodes: 1);
+
+        CheckConditions(someRows);
+        Assert.Throws<BenchException>(() => CheckConditions(someRows with { Rounds = 5 }));
+    }
+
+    private void CheckConditions(CompareOptions options) =>
+        new PublishedFigures(options, Machine, (_, _, _) => null).CheckConditions(_copy.FullName);
+
     private void WritePages(int nodes) => WritePages(nodes, (_, _, system) => Medians[system]);
 
     private void WritePages(int nodes, Func<string, string, string, double?> findMedian) =>
         WritePages(new CompareOptions { Nodes = nodes }, findMedian);
 
     private void WritePages(CompareOptions options, Func<string, string, string, double?> findMedian) =>
-        new PublishedFigures(options, new BenchMachine(48, "Abacus", "9.9.9"), findMedian).WritePages(_copy.FullName);
+        new PublishedFigures(options, Machine, findMedian).WritePages(_copy.FullName);
 
     private string PathOfCopy(string page) => Path.Combine(_copy.FullName, page);
 
