@@ -70,11 +70,12 @@ do {
 
 # No project file names the pages, samples and scripts that tests read.
 $projectFolders = $projects.ForEach({ [regex]::Escape($_.Folder) }) -join '|'
-$hasChangesOutsideProjects = [bool] ($changed -notmatch "^($projectFolders)")
+$hasChangedPages = [bool] ($changed -like '*.md')
+$hasChangedUnnamedFiles = $hasChangedPages -or [bool] ($changed -notmatch "^($projectFolders)")
 foreach ($project in $testProjects) {
     # Its rules cover every source file and the public API, also of projects that it does not refer to.
     $checksAllFiles = $project.Name -eq 'Repository.Tests'
-    if ($checksAllFiles -or $project.File -in $affected -or ($hasChangesOutsideProjects -and (Test-ReadsWorkingCopy $project))) {
+    if ($checksAllFiles -or $project.File -in $affected -or ($hasChangedUnnamedFiles -and (Test-ReadsWorkingCopy $project))) {
         $project.Name
     }
 }

@@ -29,6 +29,7 @@ public sealed class CiScriptTests
             ("src/High/Linked.cs", "=A.Tests+B.Tests+Repository.Tests"),
             ("tests/B/New.cs", "=B.Tests+Repository.Tests"),
             ("tests/page.md", "=B.Tests+Repository.Tests"),
+            ("src/Unused/README.md", "=B.Tests+Repository.Tests"),
             ("src/Directory.Build.props", "=A.Tests+B.Tests+Repository.Tests"),
             ("src/Unused/New.cs", "=Repository.Tests"),
         ];

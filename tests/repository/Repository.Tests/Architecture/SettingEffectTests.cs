@@ -1,7 +1,7 @@
 using Milena.Settings;
 using Milena.Support;
 
-namespace Milena.Broker.Tests.Metadata.Settings;
+namespace Milena.Repository.Tests.Architecture;
 
 /// <summary>
 /// Verifies that no setting is silently ignored. Each is either listed as having no effect, or has a line in
@@ -15,7 +15,7 @@ public sealed class SettingEffectTests
 
     /// <summary>The table's rows: "kind name", a file name, and optionally the text to find in that file.</summary>
     private static readonly string[][] Effects = [.. File.ReadLines(
-        Checkout.InProject("Broker.Tests", "Metadata/Settings/SettingEffects.table"))
+        Checkout.InProject("Repository.Tests", "Architecture/SettingEffects.table"))
         .Where(line => !line.StartsWith('#'))
         .Select(line => line.Split(" | "))];
 
