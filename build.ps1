@@ -160,6 +160,8 @@ for ($index = 0; $index -lt $words.Count; $index++) {
     elseif ($word -match '^--?changed(=(?<base>.+))?$') {
         $OnlyChanged = $true
         $ChangedSince = $Matches.base
+        $isFollowedByWord = $Target -and $words[$index + 1] -match '^[^-]'
+        if (-not $ChangedSince -and $isFollowedByWord) { Fail "write --changed=$($words[$index + 1]), without a space." }
     }
     elseif ($word -match '^--?(?<name>[a-z]+)(:(?<value>.*))?$' -and ($name = OwnOption $Matches.name)) {
         $value = $Matches.value ?? $words[++$index] ?? (Fail "$word needs a value.")

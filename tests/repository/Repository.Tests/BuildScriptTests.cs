@@ -183,6 +183,14 @@ public sealed class BuildScriptTests
     }
 
     [Fact]
+    public async Task A_commit_after_changed_and_a_space_is_rejected()
+    {
+        var result = await BuildScript.RunAsync("test --changed HEAD~1");
+        Assert.Equal(2, result.ExitCode);
+        Assert.Contains("--changed=HEAD~1", result.Error, StringComparison.Ordinal);
+    }
+
+    [Fact]
     public async Task An_unknown_target_prints_one_error_line_and_exits_with_code_2()
     {
         var result = (await ReadOnlyCallResults.Value)["biuld"];
