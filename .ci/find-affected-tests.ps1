@@ -26,6 +26,8 @@ function Get-ChangedFiles {
 # Inputs are the patterns of what a project takes from outside its folder: other projects, and linked files.
 function Read-Project([string] $File) {
     $path = Join-Path $root $File
+    if (-not (Test-Path -LiteralPath $path)) { throw "Cluster.sln names $File, which does not exist." }
+
     $includes = ([xml] (Get-Content -Raw -LiteralPath $path)).SelectNodes('//@Include').Value -split ';'
     $inputs = foreach ($include in $includes -like '..*') {
         $fullPath = [IO.Path]::GetFullPath($include.Replace('\', '/'), (Split-Path $path))
@@ -50,7 +52,7 @@ function Test-UsesAny($Project, [string[]] $Files) {
 
 function Test-ReadsWorkingCopy($Project) {
     $sources = Get-ChildItem -LiteralPath (Join-Path $root $Project.Folder) -Recurse -Filter *.cs
-    [bool] ($sources | Select-String -List -CaseSensitive 'Checkout\.|PageExamples')
+    [bool] ($sources | Select-String -List -CaseSensitive 'Checkout\.(?!Configuration)|PageExamples')
 }
 
 $changed = @(Get-ChangedFiles)
