@@ -101,6 +101,11 @@ class KafkaLibsTests(unittest.TestCase):
         write_file(given / self.JAR, b'')
         self.assertEqual(f'{given}\n', self.provide_jars(str(given)).stdout)
 
+    def test_a_folder_with_only_the_client_fails(self):
+        self.pins.write_text('0 org.example:kafka-clients:1\n0 org.example:kafka_2.13:1')
+        write_file(self.folder / 'given' / self.JAR, b'')
+        self.assert_fails(self.provide_jars(str(self.folder / 'given')), 'has no kafka_2.13-1.jar')
+
 
 def meets_condition(condition, test):
     operator, _, text = condition.partition('~')
