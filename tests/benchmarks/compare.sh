@@ -3,8 +3,17 @@
 set -euo pipefail
 root=$(cd "$(dirname "$0")/../.." && pwd)
 
-KAFKA_LIBS=$("$root/.ci/kafka-libs")
-export KAFKA_LIBS
+needs_kafka=true
+if [[ " $* " =~ \ (--help|-h)\  ]]; then
+  needs_kafka=false
+elif [[ " $* " =~ \ --systems[\ =]([^ ]+) ]] && [[ ${BASH_REMATCH[1]} != *kafka* ]]; then
+  needs_kafka=false
+fi
+
+if $needs_kafka; then
+  KAFKA_LIBS=$("$root/.ci/kafka-libs")
+  export KAFKA_LIBS
+fi
 
 # Compiled ahead of time, as a release is: start time and memory depend on it.
 (cd "$root" && dotnet build tests/benchmarks/Bench -c Release -p:MilenaReadyToRun=true >&2)
