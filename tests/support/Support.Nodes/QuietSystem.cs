@@ -26,8 +26,9 @@ public static class QuietSystem
                 akka {
                   loggers = []
                   loglevel = OFF
-                  # Without a node, nothing else speeds gossip up.
+                  # Without a node, nothing else speeds gossip up, or marks members as unreachable.
                   cluster.gossip-interval = 200ms
+                  cluster.unreachable-nodes-reaper-interval = 1s
                   remote.dot-netty.tcp {
                     hostname = 127.0.0.1
                     port = 0

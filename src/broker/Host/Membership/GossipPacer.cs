@@ -1,5 +1,3 @@
-using System.Reflection;
-using Akka.Actor;
 using Akka.Cluster;
 
 namespace Milena.Host.Membership;
@@ -17,13 +15,7 @@ internal sealed class GossipPacer(Cluster cluster, TimeProvider time)
     private static readonly TimeSpan MinInterval = TimeSpan.FromMilliseconds(150);
     private static readonly TimeSpan IntervalPerMember = TimeSpan.FromMilliseconds(50);
 
-    /// <summary>The message of Akka's own timer. Akka has no public way to start a round.</summary>
-    private static readonly object GossipTick = typeof(Cluster).Assembly
-        .GetType("Akka.Cluster.InternalClusterAction+GossipTick", throwOnError: true)!
-        .GetProperty("Instance", BindingFlags.Public | BindingFlags.Static)!
-        .GetValue(null)!;
-
-    private readonly ActorSelection _daemon = cluster.System.ActorSelection("/system/cluster/core/daemon");
+    private readonly ClusterDaemon _daemon = new(cluster);
     private long _lastRoundAt;
 
     /// <summary>How long a change may take to reach every member.</summary>
@@ -41,7 +33,7 @@ internal sealed class GossipPacer(Cluster cluster, TimeProvider time)
         if (!isSeenByAll && time.GetElapsedTime(_lastRoundAt) >= ChooseInterval(state.Members.Count))
         {
             _lastRoundAt = time.GetTimestamp();
-            _daemon.Tell(GossipTick, ActorRefs.NoSender);
+            _daemon.StartGossipRound();
         }
     }
 

@@ -86,6 +86,7 @@ public sealed class MembershipActor : ReceiveActor, IWithTimers
     private readonly LeaderHandshakes _leaderHandshakes;
     private readonly ExclusionDetector _exclusion;
     private readonly GossipPacer _gossip;
+    private readonly ReachabilityPublisher _reachability;
     private readonly Dictionary<Address, HandshakeResponse> _peers = [];
     private readonly HashSet<Address> _foreignNodes = [];
     private readonly HashSet<Address> _pendingHandshakes = [];
@@ -104,6 +105,7 @@ public sealed class MembershipActor : ReceiveActor, IWithTimers
         _leaderHandshakes = new LeaderHandshakes(_timeouts, node.Time);
         _exclusion = new ExclusionDetector(node, _cluster);
         _gossip = new GossipPacer(_cluster, node.Time);
+        _reachability = new ReachabilityPublisher(_cluster, _deadBrokers.HasEnded, node.Time);
         Receive<Tick>(_ => OnTick());
         Receive<ClusterEvent.IReachabilityEvent>(_ => OnTick());
         Receive<ClusterEvent.IMemberEvent>(_ => OnTick());
@@ -171,6 +173,7 @@ public sealed class MembershipActor : ReceiveActor, IWithTimers
         var now = _node.Time.GetTimestamp();
         var status = _node.Quorum();
         UpdateControllerContact(status, now);
+        _reachability.PublishIfDue();
         _gossip.GossipIfDue();
         var (state, leader) = DetermineState(status);
         _node.Link.Tell(new ControllerLink.ControllerAt(leader));

@@ -39,6 +39,11 @@ public sealed class PartitionedNodeSpec() : MultiNodeSpec(First, Second, Third, 
 
         RunOn(() => Node.Heal(), leader);
         await EnterBarrierAsync("healed");
+        // On a slow machine, the others may have removed the node meanwhile.
+        await RunOnAsync(
+            () => Node.ExpectClusterEventAsync<ClusterEvent.IClusterDomainEvent>(
+                change => change is ClusterEvent.ReachableMember or ClusterEvent.MemberRemoved),
+            InitialVotersExcept(leader));
         await AwaitLeaderAsync(SpecClient.Topic);
         RunOn(() => Assert.Equal(20, Node.ReplicaOf(SpecClient.Topic).Log.LogEndOffset), leader);
         await RunOnAsync(() => client!.ExpectAllRecordsAsync(), Client);
