@@ -75,7 +75,8 @@ public sealed partial class ReplicaActor : UntypedPersistentActor, IWithTimers
     private string DirectoryPath => Path.GetDirectoryName(_replica.Log.Folder)!;
 
     public static Props Props(ReplicaHost host, ReplicaId id) =>
-        Akka.Actor.Props.CreateBy(new Factory(host, id)).WithDispatcher(Dispatcher);
+        // Without a capacity, Akka merges the mailbox's configuration for each actor, a fifth of a replica's start.
+        Akka.Actor.Props.CreateBy(new Factory(host, id)).WithDispatcher(Dispatcher).WithStashCapacity(int.MaxValue);
 
     protected override void OnRecover(object message)
     {
