@@ -12,10 +12,14 @@ public static class IdleFetchWait
     /// <summary>Leaders without this feature would take a follower that waits so long for a silent one.</summary>
     public const string Feature = "milena.idle.fetches";
 
-    private static readonly TimeSpan Longest = TimeSpan.FromSeconds(5);
+    /// <summary>Idle fetches end at multiples of it, so that a broker wakes up once for all of them.</summary>
+    private static readonly TimeSpan Period = TimeSpan.FromSeconds(6);
+
+    private static readonly TimeSpan Shortest = TimeSpan.FromSeconds(1);
+    private static readonly TimeSpan Longest = Period + Shortest;
 
     /// <summary>How long a fetch may wait that follows an empty response.</summary>
-    internal static TimeSpan Choose(ReplicationSettings settings, BrokerRegistration? leader)
+    internal static TimeSpan Choose(ReplicationSettings settings, BrokerRegistration? leader, DateTimeOffset now)
     {
         var leaderKnowsFeature = leader?.Supports(Feature) == true;
         // With replica.fetch.min.bytes, records wait for the end of the fetch.
@@ -25,6 +29,12 @@ public static class IdleFetchWait
         }
 
         var isWellWithinLimits = Longest * 4 <= settings.MaxLag && Longest * 4 <= settings.SocketTimeout;
-        return isWellWithinLimits ? Longest : settings.MaxWait;
+        return isWellWithinLimits ? MeasureUntilPeriodEnds(now) : settings.MaxWait;
+    }
+
+    private static TimeSpan MeasureUntilPeriodEnds(DateTimeOffset now)
+    {
+        var remaining = Period - TimeSpan.FromTicks(now.UtcTicks % Period.Ticks);
+        return remaining < Shortest ? remaining + Period : remaining;
     }
 }

@@ -167,7 +167,7 @@ internal sealed class ReplicaFetcher
     {
         // A replica outside the ISR must go on fetching, because each fetch makes the leader consider it again.
         var maxWait = _wasLastResponseEmpty && _partitions.AreAllInIsr()
-            ? IdleFetchWait.Choose(_context.Settings, _context.Broker(Leader))
+            ? IdleFetchWait.Choose(_context.Settings, _context.Broker(Leader), _context.Time.GetUtcNow())
             : _context.Settings.MaxWait;
         return untilNext < maxWait ? untilNext : maxWait;
     }

@@ -21,7 +21,7 @@ public sealed class IdleFetchTests
     public IdleFetchTests() => _liveness = new FollowerLiveness(_time, SilentAfter);
 
     [Theory]
-    [InlineData(IdleFetchWait.Feature, "num.partitions", "1", 5000)]
+    [InlineData(IdleFetchWait.Feature, "num.partitions", "1", 6000)]
     [InlineData("another.feature", "num.partitions", "1", 500)]
     [InlineData(IdleFetchWait.Feature, "replica.fetch.wait.max.ms", "500", 500)]
     [InlineData(IdleFetchWait.Feature, "replica.fetch.min.bytes", "2", 500)]
@@ -30,11 +30,17 @@ public sealed class IdleFetchTests
     public void An_idle_fetch_waits_longer_only_where_that_changes_nothing(
         string leaderFeature, string setting, string value, int expectedMs)
     {
-        var metadata = new MetadataStore();
-        var leader = new RegisterBrokerRecord { BrokerId = 1, Features = [new() { Name = leaderFeature }] };
-        metadata.Apply([leader], lastOffset: 0, epoch: 1, isSnapshot: false);
-        var settings = ReplicationSettings.From(new ConfigResolver(new StaticSettings([new(setting, value)]), Follower));
-        Assert.Equal(expectedMs, IdleFetchWait.Choose(settings, metadata.Current.Brokers[1]).TotalMilliseconds);
+        Assert.Equal(expectedMs, ChooseWaitMs(leaderFeature, new StaticSettings([new(setting, value)])));
+    }
+
+    [Theory]
+    [InlineData(1, 5999)]
+    [InlineData(5000, 1000)]
+    [InlineData(5999, 6001)]
+    public void Idle_fetches_end_together_but_never_at_once(int startMs, int expectedMs)
+    {
+        _time.Advance(TimeSpan.FromMilliseconds(startMs));
+        Assert.Equal(expectedMs, ChooseWaitMs(IdleFetchWait.Feature, StaticSettings.Defaults));
     }
 
     [Fact]
@@ -82,5 +88,14 @@ public sealed class IdleFetchTests
         _liveness.EndLongFetch(Follower, abandoned);
         _time.Advance(LongWait);
         Assert.False(_liveness.IsSilent(Follower));
+    }
+
+    private double ChooseWaitMs(string leaderFeature, StaticSettings brokerSettings)
+    {
+        var metadata = new MetadataStore();
+        var leader = new RegisterBrokerRecord { BrokerId = 1, Features = [new() { Name = leaderFeature }] };
+        metadata.Apply([leader], lastOffset: 0, epoch: 1, isSnapshot: false);
+        var settings = ReplicationSettings.From(new ConfigResolver(brokerSettings, Follower));
+        return IdleFetchWait.Choose(settings, metadata.Current.Brokers[1], _time.GetUtcNow()).TotalMilliseconds;
     }
 }
