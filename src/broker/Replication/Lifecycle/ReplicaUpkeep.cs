@@ -167,7 +167,7 @@ internal sealed class ReplicaUpkeep : ReceiveActor, IWithTimers
         var anySilent = _host.Followers.AnySilent(IsInSyncFollower);
         if (_host.Contact.IsLost)
         {
-            foreach (var replica in _host.Directory.All)
+            foreach (var replica in _host.Directory.All.Where(MayHaveWaitingAppends))
             {
                 RequestIsrCheck(replica);
             }
@@ -180,6 +180,9 @@ internal sealed class ReplicaUpkeep : ReceiveActor, IWithTimers
             }
         }
     }
+
+    private static bool MayHaveWaitingAppends(Replica replica) =>
+        replica.Log.HighWatermark < replica.Log.LogEndOffset || replica.Log.MustFlush;
 
     /// <summary>Whether a broker is in the ISR of a partition that this broker leads.</summary>
     private bool IsInSyncFollower(int brokerId)
