@@ -75,7 +75,7 @@ internal sealed class BrokerSilences(FailureTimeouts timeouts)
 
         var lateOthers = _silences.Count(other => other.Key != brokerId && other.Value.LateUntilMs > _nowMs);
         var extensionMs = Math.Min(MaxExtensionMs, _quorumExtensionMs + (lateOthers * ExtensionPerLateBrokerMs));
-        var overdueMs = silence.Ms - sessionMs - extensionMs;
+        var overdueMs = silence.Ms - sessionMs - Math.Max(extensionMs, _quorumExtensionMs);
         return overdueMs >= 0 ? TimeSpan.FromMilliseconds(overdueMs) : null;
     }
 

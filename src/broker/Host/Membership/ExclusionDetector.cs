@@ -94,7 +94,8 @@ internal sealed class ExclusionDetector(MembershipActor.Dependencies node, Clust
         }
 
         _silentSince ??= node.Time.GetTimestamp();
-        if (HasLasted(_silentSince, node.Configuration.Timeouts.ForSilence(SilenceBeforeRejoin)))
+        var timeout = node.Configuration.Timeouts.ForSilence(SilenceBeforeRejoin);
+        if (HasLasted(_silentSince, timeout + GossipPacer.EstimateSpreadTime(cluster)))
         {
             node.Rejoin("the leader of the metadata quorum does not respond, and is heard by the quorum's own channel");
         }

@@ -38,6 +38,8 @@ internal sealed partial class QuorumProber : ReceiveActor, IWithTimers
     /// <summary>An ordinary election ends sooner, and needs no probes.</summary>
     private const int QuietTicks = 2;
 
+    private const int TicksBetweenObserverProbes = 8;
+
     /// <summary>A node with a new disk can have an old epoch too, until it has found the leader.</summary>
     private const int ProbesBeforeError = 10;
 
@@ -88,6 +90,13 @@ internal sealed partial class QuorumProber : ReceiveActor, IWithTimers
         }
     }
 
+    /// <remarks>Probes of all observers would add much to the load of a leader that is only slow.</remarks>
+    private bool IsProbeDue(QuorumStatus status)
+    {
+        var isObserver = !status.IsVoter && status.Voters.Count > 0;
+        return !isObserver || _ticksWithoutLeader % TicksBetweenObserverProbes == 0;
+    }
+
     private void ProbeFormerVoters(QuorumStatus status)
     {
         var currentAddresses = status.Voters.All.Select(voter => new HostPort(voter.Peer.Host, voter.Peer.Port));
@@ -124,8 +133,11 @@ internal sealed partial class QuorumProber : ReceiveActor, IWithTimers
             .Select(voter => new Target(_node.Quorum.AddressOf(voter), voter.Key.DirectoryId))
             .ToList();
         var seeds = _node.Seeds.Select(seed => new Target(seed)).ToList();
-        voters.ForEach(StartProbe);
-        seeds.ForEach(StartProbe);
+        if (IsProbeDue(status))
+        {
+            voters.ForEach(StartProbe);
+            seeds.ForEach(StartProbe);
+        }
 
         var relevant = status.Voters.Count > 0 ? voters : seeds;
         var results = relevant.Where(_results.ContainsKey).Select(target => (target.Peer, _results[target]));

@@ -31,6 +31,18 @@ public sealed partial class QuorumMachine
     /// </summary>
     private bool HasCommittedInEpoch => _log.StartEpoch == Epoch || HighWatermark > _log.EndOf(Epoch - 1).EndOffset;
 
+    /// <summary>
+    /// How much longer than usual this replica waits for its leader. An observer always waits long: it searches for
+    /// another leader meanwhile, and without a leader its broker could not reach the controller.
+    /// </summary>
+    private int LeaderGraceMs => IsVoter ? _extension.Ms : _extension.LongMs;
+
+    /// <summary>
+    /// Observers are many, so they search less often while the quorum is slow. The limit lets them find a new leader
+    /// before it fences them.
+    /// </summary>
+    private int SearchBackoffMs => IsVoter ? 0 : Math.Min(_extension.Ms / 8, _settings.FetchTimeoutMs / 2);
+
     private void EnterFollower(QuorumPeer leader)
     {
         Role = QuorumRole.Follower;
@@ -53,7 +65,7 @@ public sealed partial class QuorumMachine
     {
         _lastContactMs = _now;
         _contactEndsMs = _now + NextFetchTimeoutMs();
-        _roleEndsMs = _contactEndsMs + _extension.Ms;
+        _roleEndsMs = _contactEndsMs + LeaderGraceMs;
     }
 
     /// <summary>
@@ -188,7 +200,7 @@ public sealed partial class QuorumMachine
     {
         // A discovery fetch only finds the leader. Its records are ignored; the next fetch returns them again.
         var searchPauseMs = Role == QuorumRole.Follower ? _settings.FetchMaxWaitMs : _settings.RetryBackoffMs;
-        var isDiscovery = _discovery.TryEnd(sent.Token, _now + searchPauseMs);
+        var isDiscovery = _discovery.TryEnd(sent.Token, _now + searchPauseMs + SearchBackoffMs);
         var isCurrent = !isDiscovery && _fetchSlot.TryEnd(sent.Token, _now + _settings.RetryBackoffMs);
         // A refused or broken connection fails a request much sooner.
         var hasTimedOut = isCurrent && response is null && _now - _fetchSentMs > _settings.RequestTimeoutMs / 2;
@@ -217,7 +229,15 @@ public sealed partial class QuorumMachine
             return;
         }
 
+        var isOutdated = _now - _fetchSentMs > _settings.RequestTimeoutMs + _extension.Ms;
         _extension.RecordDelay(_now - _fetchSentMs - _settings.FetchMaxWaitMs, _now);
+        if (isOutdated && !IsVoter)
+        {
+            // An observer waits longer only to keep its connection. So old a response must not renew its contact.
+            _fetchSlot.SetEarliestSendTime(_now);
+            return;
+        }
+
         var fetchOffset = QuorumMessages.Partition((FetchRequest)sent.Request)!.FetchOffset;
         if (fetchOffset < _log.EndOffset)
         {

@@ -134,7 +134,7 @@ public sealed partial class QuorumMachine
     private long GetCheckQuorumDeadline()
     {
         var silentSinceMs = Math.Min(
-            GetMajorityArrivalMs() + _extension.Ms, GetMajorityFetchMs(_now) + TimeoutExtension.MaxMs);
+            GetMajorityArrivalMs() + _extension.Ms, GetMajorityFetchMs(_now) + _extension.LongMs);
         return Math.Max(silentSinceMs + _settings.CheckQuorumTimeoutMs, _stallGrace.EndsMs);
     }
 

@@ -121,9 +121,21 @@ public sealed partial class QuorumMachine
     public int TimeoutExtensionMs => _extension.Ms;
 
     /// <summary>How long the transport waits for the response to a request that was just sent.</summary>
-    /// <remarks>The search for a leader does not wait longer, because it can ask another voter.</remarks>
-    public int GetTimeoutMs(QuorumOutput.Send send) =>
-        _settings.RequestTimeoutMs + (_discovery.IsInFlight(send.Token) ? 0 : _extension.Ms);
+    /// <remarks>
+    /// The search for a leader does not wait longer, because it can ask another voter. Neither does a resignation,
+    /// because the node's stop waits for it. Observers are slow to give up, because a timeout ends the connection, and
+    /// new ones from all observers would overwhelm a slow leader.
+    /// </remarks>
+    public int GetTimeoutMs(QuorumOutput.Send send)
+    {
+        if (_discovery.IsInFlight(send.Token) || send.Request is EndQuorumEpochRequest)
+        {
+            return _settings.RequestTimeoutMs;
+        }
+
+        var minExtensionMs = IsVoter ? 0 : 2 * _settings.FetchTimeoutMs;
+        return _settings.RequestTimeoutMs + Math.Max(_extension.Ms, minExtensionMs);
+    }
 
     public bool IsVoter => _log.Voters.Contains(_self.Key);
 
@@ -478,12 +490,18 @@ public sealed partial class QuorumMachine
     private void AppendToLog(ReadOnlyMemory<byte> batches)
     {
         _log.Appended(batches.Span);
+        // A replica that is catching up after its start gets old changes, on which no other node works.
+        if (Role == QuorumRole.Leader || _caughtUpMs is not null)
+        {
+            _extension.RecordChange(batches.Length, _now);
+        }
+
         _outputs.Add(new QuorumOutput.Append(batches));
     }
 
     private long NextElectionTimeoutMs()
     {
-        var timeoutMs = _settings.ElectionTimeoutMs + (_extension.Ms / 2);
+        var timeoutMs = _settings.ElectionTimeoutMs + (Math.Min(_extension.Ms, TimeoutExtension.MaxMs) / 2);
         return timeoutMs + _random.Next(timeoutMs);
     }
 

@@ -33,7 +33,8 @@ internal sealed class QuorumLink(IQuorumTransport inner, NodeLink link) : IQuoru
     {
         if (link.IsCut)
         {
-            await Task.Delay(timeout, _stopping.Token).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            await link.WhenHealed.WaitAsync(timeout, _stopping.Token)
+                .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
             return null;
         }
 

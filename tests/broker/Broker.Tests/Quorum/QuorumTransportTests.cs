@@ -40,6 +40,48 @@ public sealed class QuorumTransportTests : IAsyncLifetime
     }
 
     [Fact]
+    public async Task An_open_connection_is_served_without_the_thread_pool()
+    {
+        var wasOnPool = true;
+        _server.Serve((_, _) =>
+        {
+            wasOnPool = Thread.CurrentThread.IsThreadPoolThread;
+            var delay = Task.Delay(1);
+            return delay.ContinueWith<IResponseMessage?>(
+                _ => MachineFixture.CreateVoteResponse(1, granted: true), TaskScheduler.Default);
+        });
+        for (var request = 0; request < 5; request++)
+        {
+            Assert.NotNull(await _client.SendAsync(Server, MachineFixture.Vote(2, 1), Wait.Timeout));
+            Assert.False(wasOnPool);
+        }
+    }
+
+    [Fact]
+    public async Task A_timeout_ends_a_request_that_blocks_on_an_open_connection()
+    {
+        var responses = new Queue<Task<IResponseMessage?>>(
+        [
+            Task.FromResult<IResponseMessage?>(MachineFixture.CreateVoteResponse(1, granted: true)),
+            new TaskCompletionSource<IResponseMessage?>().Task,
+        ]);
+        _server.Serve((_, _) => responses.Dequeue());
+        Assert.NotNull(await _client.SendAsync(Server, MachineFixture.Vote(2, 1), Wait.Timeout));
+        Assert.Null(await _client.SendAsync(Server, MachineFixture.Vote(2, 1), TimeSpan.FromMilliseconds(50)).InTime());
+    }
+
+    [Fact]
+    public async Task The_quorums_timer_fires_without_the_thread_pool_when_it_is_set_earlier()
+    {
+        var wasOnPool = new TaskCompletionSource<bool>(TaskCreationOptions.RunContinuationsAsynchronously);
+        await using var timer = OwnThreadTimer.Create(
+            TimeProvider.System, () => wasOnPool.SetResult(Thread.CurrentThread.IsThreadPoolThread));
+        timer.Change(TimeSpan.FromDays(100), Timeout.InfiniteTimeSpan);
+        timer.Change(TimeSpan.FromMilliseconds(1), Timeout.InfiniteTimeSpan);
+        Assert.False(await wasOnPool.Task.InTime());
+    }
+
+    [Fact]
     public async Task A_peer_is_reached_although_every_handshake_outlasts_its_request()
     {
         _server.Serve((_, _) => Task.FromResult<IResponseMessage?>(MachineFixture.CreateVoteResponse(1, true)));

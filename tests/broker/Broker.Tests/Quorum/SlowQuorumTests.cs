@@ -1,3 +1,4 @@
+using Microsoft.Extensions.Time.Testing;
 using Milena.Metadata.Quorum;
 using Milena.Model;
 using Milena.Protocol;
@@ -178,6 +179,74 @@ public sealed class SlowQuorumTests
         response.NodeEndpoints = [new() { NodeId = 2, Host = search.To.Host, Port = search.To.Port }];
         observer.Respond(search, response);
         Assert.Equal(2, observer.Machine.LeaderId);
+    }
+
+    [Fact]
+    public void An_observer_keeps_a_silent_leader_and_its_connection_for_long_but_loses_contact_in_time()
+    {
+        var observer = new MachineFixture(voters: 0).Follow(leader: 3);
+        var fetch = observer.TakeSends<FetchRequest>().Last(send => send.To.Id == 3);
+        observer.Respond(fetch, CreateFetchResponse(leader: 3, epoch: 1, highWatermark: 0));
+        Assert.Equal(3000, observer.Machine.GetTimeoutMs(observer.TakeSends<FetchRequest>()[^1]));
+
+        observer.AdvanceMs(1250);
+        Assert.False(observer.HasLeaderContact);
+        observer.AdvanceMs(TimeoutExtension.MaxMs / 2);
+        Assert.Equal(3, observer.Machine.LeaderId);
+        observer.AdvanceMs(TimeoutExtension.MaxMs / 2);
+        Assert.Null(observer.Machine.LeaderId);
+    }
+
+    [Fact]
+    public void An_old_response_does_not_renew_an_observers_contact()
+    {
+        var observer = new MachineFixture(voters: 0).Follow(leader: 3);
+        var fetch = observer.TakeSends<FetchRequest>().Last(send => send.To.Id == 3);
+        observer.AdvanceMs(2500);
+        observer.Respond(fetch, CreateFetchResponse(leader: 3, epoch: 1, highWatermark: 0));
+        Assert.False(observer.HasLeaderContact);
+        Assert.Contains(observer.TakeSends<FetchRequest>(), send => send.To.Id == 3);
+    }
+
+    [Theory]
+    [InlineData(0, 1, true)]
+    [InlineData(1, 1, false)]
+    [InlineData(0, 0, false)]
+    public void The_thread_pool_is_stuck_only_if_work_waits_and_none_completes(int completed, int pending, bool isStuck)
+    {
+        var time = new FakeTimeProvider();
+        var progress = (Completed: 0L, Pending: 1L);
+        var watch = new ThreadPoolWatch(time, () => progress);
+        Assert.False(watch.IsStuck());
+        time.Advance(2 * ThreadPoolWatch.StuckAfter);
+        progress = (completed, pending);
+        Assert.Equal(isStuck, watch.IsStuck());
+    }
+
+    [Theory]
+    [InlineData(250, 0, 0)]
+    [InlineData(500, 1000, TimeoutExtension.MaxMs)]
+    [InlineData(4000, TimeoutExtension.MaxWhenOverloadedMs, TimeoutExtension.MaxWhenOverloadedMs)]
+    public void Only_continuing_long_delays_extend_the_timeouts_beyond_the_usual_limit(int delayMs, int min, int max)
+    {
+        var extension = new TimeoutExtension(new QuorumSettings(), startMs: 0);
+        for (var delay = 1; delay <= 20; delay++)
+        {
+            extension.RecordDelay(delayMs, nowMs: delay * delayMs);
+        }
+
+        Assert.InRange(extension.Ms, min, max);
+    }
+
+    [Theory]
+    [InlineData(8000, 0)]
+    [InlineData(328_000, 10_000)]
+    [InlineData(50_000_000, 15_000)]
+    public void A_large_change_of_the_metadata_extends_the_timeouts_in_advance(int bytes, int expectedMs)
+    {
+        var extension = new TimeoutExtension(new QuorumSettings(), startMs: 0);
+        extension.RecordChange(bytes, nowMs: 0);
+        Assert.Equal(expectedMs, extension.Ms);
     }
 
     private static void FetchAsSecondVoter(MachineFixture leader, int forMs)

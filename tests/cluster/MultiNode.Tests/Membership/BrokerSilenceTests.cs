@@ -19,6 +19,7 @@ public sealed class BrokerSilenceTests
     [InlineData(1, 2000, 3500)]
     [InlineData(3, 0, 3500)]
     [InlineData(20, 8000, 9500)]
+    [InlineData(20, 30_000, 31_500)]
     public void Silence_counts_for_less_while_the_quorum_or_other_brokers_are_slow(
         int silentBrokers, int quorumExtensionMs, int expectedMs)
     {

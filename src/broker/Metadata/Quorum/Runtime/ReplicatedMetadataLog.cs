@@ -84,11 +84,7 @@ public sealed class ReplicatedMetadataLog : IMetadataLog
             (generation, offset) => DriveMachine(machine => machine.Flushed(generation, offset, NowMs)),
             StopAfterFailure);
         transport.Rejected += peer => DriveMachine(machine => machine.OnPeerDown(peer, NowMs));
-        _timer = environment.Clock.CreateTimer(
-            _ => DriveMachine(machine => machine.Tick(NowMs)),
-            null,
-            Timeout.InfiniteTimeSpan,
-            Timeout.InfiniteTimeSpan);
+        _timer = OwnThreadTimer.Create(environment.Clock, () => DriveMachine(machine => machine.Tick(NowMs)));
     }
 
     public long EndOffset
@@ -211,7 +207,7 @@ public sealed class ReplicatedMetadataLog : IMetadataLog
         }
 
         _disk.Start(_environment.Threads);
-        _transport.Serve(RequestAsync);
+        _transport.Serve((request, _) => ReceiveAsync(request));
         DriveMachine(machine => machine.Tick(NowMs));
     }
 
@@ -287,28 +283,8 @@ public sealed class ReplicatedMetadataLog : IMetadataLog
     /// <returns>
     /// Null if there is no response: the quorum does not serve this request, or the replica has stopped.
     /// </returns>
-    public async Task<IResponseMessage?> RequestAsync(IRequestMessage request, CancellationToken stopping)
-    {
-        var reply = new TaskCompletionSource<IResponseMessage?>(TaskCreationOptions.RunContinuationsAsynchronously);
-        lock (_lock)
-        {
-            if (_stopped || _failure is not null)
-            {
-                return null;
-            }
-
-            if (request is DescribeQuorumRequest describe)
-            {
-                return QuorumDescription.Of(Status, describe);
-            }
-
-            var id = ++_lastRequestId;
-            _requests.Add(id, reply);
-            DriveMachine(machine => machine.Receive(id, request, NowMs));
-        }
-
-        return await reply.Task.WaitAsync(stopping);
-    }
+    public async Task<IResponseMessage?> RequestAsync(IRequestMessage request, CancellationToken stopping) =>
+        await ReceiveAsync(request).WaitAsync(stopping);
 
     /// <summary>Sends an administrator's request to the quorum's leader, on this node or another.</summary>
     /// <exception cref="NotControllerException">
@@ -404,6 +380,29 @@ public sealed class ReplicatedMetadataLog : IMetadataLog
         _log.Dispose();
     }
 
+    /// <remarks>Not async: the transport blocks on the task, which must complete without the thread pool.</remarks>
+    private Task<IResponseMessage?> ReceiveAsync(IRequestMessage request)
+    {
+        lock (_lock)
+        {
+            if (_stopped || _failure is not null)
+            {
+                return Task.FromResult<IResponseMessage?>(null);
+            }
+
+            if (request is DescribeQuorumRequest describe)
+            {
+                return Task.FromResult<IResponseMessage?>(QuorumDescription.Of(Status, describe));
+            }
+
+            var id = ++_lastRequestId;
+            var reply = new TaskCompletionSource<IResponseMessage?>(TaskCreationOptions.RunContinuationsAsynchronously);
+            _requests.Add(id, reply);
+            DriveMachine(machine => machine.Receive(id, request, NowMs));
+            return reply.Task;
+        }
+    }
+
     private bool TryDropOldestSnapshot()
     {
         lock (_lock)
@@ -472,6 +471,8 @@ public sealed class ReplicatedMetadataLog : IMetadataLog
                 {
                     PerformOutput(output);
                 }
+
+                ContinueAfterInput(wasRepairing);
             }
             catch (Exception e)
             {
@@ -480,24 +481,28 @@ public sealed class ReplicatedMetadataLog : IMetadataLog
                 return;
             }
 
-            var log = _machine.Log;
-            if (log.FlushedOffset < log.EndOffset)
-            {
-                _disk.Flush(log.Generation, log.EndOffset, log.ExtentOf(_configuration.Self.Key));
-            }
-
-            if (wasRepairing && log.Lost is null)
-            {
-                QuorumEvents.Repaired(_environment.Logger, log.FlushedOffset);
-            }
-
-            LogRoleChange();
-            ScheduleTick(_machine.NextDeadlineMs);
             if (Membership != before)
             {
                 _changed.Notify();
             }
         }
+    }
+
+    private void ContinueAfterInput(bool wasRepairing)
+    {
+        var log = _machine.Log;
+        if (log.FlushedOffset < log.EndOffset)
+        {
+            _disk.Flush(log.Generation, log.EndOffset, log.ExtentOf(_configuration.Self.Key));
+        }
+
+        if (wasRepairing && log.Lost is null)
+        {
+            QuorumEvents.Repaired(_environment.Logger, log.FlushedOffset);
+        }
+
+        LogRoleChange();
+        ScheduleTick(_machine.NextDeadlineMs);
     }
 
     private void ReportLateness()
@@ -657,18 +662,20 @@ public sealed class ReplicatedMetadataLog : IMetadataLog
 
     private void SendInBackground(QuorumOutput.Send send)
     {
-        var timeout = TimeSpan.FromMilliseconds(_machine.GetTimeoutMs(send));
-        // Send on a separate task, so that the response cannot re-enter the machine while its outputs are processed.
-        var sending = Task.Run(async () =>
-        {
-            var response = await _transport.SendAsync(send.To, send.Request, timeout);
-            DriveMachine(machine => machine.OnResponse(send, response, NowMs));
-        });
+        var sending = SendAndReportAsync(send, TimeSpan.FromMilliseconds(_machine.GetTimeoutMs(send)));
         if (send.Request is EndQuorumEpochRequest)
         {
             _endEpochSends.RemoveAll(task => task.IsCompleted);
             _endEpochSends.Add(sending);
         }
+    }
+
+    private async Task SendAndReportAsync(QuorumOutput.Send send, TimeSpan timeout)
+    {
+        // Always yield, so that a quick response cannot re-enter the machine while its outputs are processed.
+        var response = await _transport.SendAsync(send.To, send.Request, timeout)
+            .ConfigureAwait(ConfigureAwaitOptions.ForceYielding);
+        DriveMachine(machine => machine.OnResponse(send, response, NowMs));
     }
 
     private void StopAfterFailure(Exception cause)

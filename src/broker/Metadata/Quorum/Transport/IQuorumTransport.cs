@@ -19,7 +19,7 @@ public interface IQuorumTransport : IAsyncDisposable
     /// </summary>
     event Action<QuorumPeer>? Rejected;
 
-    /// <summary>Never throws.</summary>
+    /// <summary>Never throws or blocks, and raises no event on the calling thread.</summary>
     /// <returns>Null when the peer was not reached, or did not respond within <paramref name="timeout"/>.</returns>
     Task<IResponseMessage?> SendAsync(QuorumPeer to, IRequestMessage request, TimeSpan timeout);
 }

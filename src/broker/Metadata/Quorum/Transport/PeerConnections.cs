@@ -95,7 +95,7 @@ internal sealed class PeerConnections(string host, int port, StreamFactory secur
         try
         {
             await socket.ConnectAsync(host, port, cancel);
-            var handshake = RunHandshakeAsync(new NetworkStream(socket, ownsSocket: true));
+            var handshake = RunHandshakeAsync(new QuorumStream(socket));
             await ((Task)handshake).WaitAsync(cancel).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
             if (!handshake.IsCompleted)
             {
@@ -127,6 +127,12 @@ internal sealed class PeerConnections(string host, int port, StreamFactory secur
 
     private async Task<Stream> RunHandshakeAsync(Stream plain)
     {
+        if (QuorumThreads.IsCurrent)
+        {
+            // The handshake would block this thread, and so the request, beyond the request's timeout.
+            await Task.Yield();
+        }
+
         using var timeout = new CancellationTokenSource(HandshakeTimeout, time);
         return await secure(plain, isServer: false, host, timeout.Token);
     }

@@ -86,18 +86,8 @@ public sealed partial class TcpQuorumTransport : IQuorumTransport
             .WithBackoff(PauseAfterFailure, TimeSpan.FromSeconds(1), _time)
             .RunAsync(AcceptConnectionsAsync, _stopping.Token);
 
-    public async Task<IResponseMessage?> SendAsync(QuorumPeer to, IRequestMessage request, TimeSpan timeout)
-    {
-        if (_stopping.IsCancellationRequested)
-        {
-            return null;
-        }
-
-        using var cancel = new CancellationTokenSource(timeout, _time);
-        var connections = _peers.GetOrAdd(
-            (to.Host, to.Port), address => new PeerConnections(address.Host, address.Port, _secure, _time));
-        return await connections.SendAsync(request, () => Rejected?.Invoke(to), cancel.Token);
-    }
+    public Task<IResponseMessage?> SendAsync(QuorumPeer to, IRequestMessage request, TimeSpan timeout) =>
+        QuorumThreads.RunAsync(() => SendToPeerAsync(to, request, timeout));
 
     public async ValueTask DisposeAsync()
     {
@@ -116,6 +106,20 @@ public sealed partial class TcpQuorumTransport : IQuorumTransport
         _listener.Dispose();
         await Task.WhenAll(_connectionTasks.Values);
         _stopping.Dispose();
+    }
+
+    private async Task<IResponseMessage?> SendToPeerAsync(QuorumPeer to, IRequestMessage request, TimeSpan timeout)
+    {
+        await ThreadPoolWatch.Shared.WaitWhileStuckAsync(CancellationToken.None);
+        if (_stopping.IsCancellationRequested)
+        {
+            return null;
+        }
+
+        using var cancel = new CancellationTokenSource(timeout, _time);
+        var connections = _peers.GetOrAdd(
+            (to.Host, to.Port), address => new PeerConnections(address.Host, address.Port, _secure, _time));
+        return await connections.SendAsync(request, () => Rejected?.Invoke(to), cancel.Token);
     }
 
     private async Task AcceptConnectionsAsync()
@@ -142,7 +146,7 @@ public sealed partial class TcpQuorumTransport : IQuorumTransport
             }
 
             var id = _nextConnectionId++;
-            var served = ServeConnectionAsync(socket);
+            var served = QuorumThreads.RunAsync(() => ServeConnectionAsync(socket));
             _connectionTasks[id] = served;
             _ = served.ContinueWith(_ => _connectionTasks.TryRemove(id, out var _), TaskScheduler.Default);
         }
@@ -150,13 +154,11 @@ public sealed partial class TcpQuorumTransport : IQuorumTransport
 
     private async Task ServeConnectionAsync(Socket socket)
     {
-        // Yield first: the calls below may complete synchronously and would block the accept loop.
-        await Task.Yield();
         socket.TryDisableDelay();
         using var idle = CancellationTokenSource.CreateLinkedTokenSource(_stopping.Token);
         try
         {
-            await using var plain = new NetworkStream(socket, ownsSocket: true);
+            await using var plain = new QuorumStream(socket);
             idle.CancelAfter(IdleTimeout);
             await using var stream = await _secure(plain, isServer: true, "", idle.Token);
             while (await QuorumFrames.ReadAsync(stream, MaxRequestBytes, idle.Token) is { } frame
@@ -186,13 +188,14 @@ public sealed partial class TcpQuorumTransport : IQuorumTransport
             return null;
         }
 
+        await ThreadPoolWatch.Shared.WaitWhileStuckAsync(_stopping.Token);
         Received?.Invoke(request);
         if (_handler is not { } handler)
         {
             return null;
         }
 
-        var response = await handler(request, _stopping.Token).WaitAsync(_stopping.Token);
+        var response = await QuorumThreads.WaitAsync(handler(request, _stopping.Token), _stopping.Token);
         return response is null ? null : QuorumFrames.Response(header, response);
     }
 
