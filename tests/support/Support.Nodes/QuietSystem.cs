@@ -28,6 +28,7 @@ public static class QuietSystem
                   loglevel = OFF
                   # Without a node, nothing else speeds gossip up, or marks members as unreachable.
                   cluster.gossip-interval = 200ms
+                  cluster.leader-actions-interval = 100ms
                   cluster.unreachable-nodes-reaper-interval = 1s
                   remote.dot-netty.tcp {
                     hostname = 127.0.0.1

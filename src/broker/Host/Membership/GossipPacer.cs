@@ -3,8 +3,8 @@ using Akka.Cluster;
 namespace Milena.Host.Membership;
 
 /// <summary>
-/// Adds rounds of Akka's gossip while a change of membership spreads. At rest, only the rare rounds of
-/// <c>akka.cluster.gossip-interval</c> remain.
+/// Adds rounds of Akka's gossip and leader actions while a change of membership spreads. At rest, only the rare rounds
+/// of Akka's own timers remain.
 /// </summary>
 /// <remarks>
 /// No fixed interval suits all clusters. A node of a small one should leave within a second. In a large one, gossip at
@@ -26,15 +26,42 @@ internal sealed class GossipPacer(Cluster cluster, TimeProvider time)
         return ChooseInterval(members) * (4 * Math.Log2(members));
     }
 
-    public void GossipIfDue()
+    /// <summary>The pause between rounds while a change spreads or waits for Akka's leader; null at rest.</summary>
+    public TimeSpan? FindInterval()
     {
         var state = cluster.State;
-        var isSeenByAll = state.SeenBy.Count >= state.Members.Count;
-        if (!isSeenByAll && time.GetElapsedTime(_lastRoundAt) >= ChooseInterval(state.Members.Count))
+        return IsSeenByAll(state) && !HasPendingMember(state) ? null : ChooseInterval(state.Members.Count);
+    }
+
+    public void StartRoundsIfDue()
+    {
+        var state = cluster.State;
+        if (NeedsLeaderActions(state))
+        {
+            _daemon.RunLeaderActions();
+        }
+
+        if (!IsSeenByAll(state) && time.GetElapsedTime(_lastRoundAt) >= ChooseInterval(state.Members.Count))
         {
             _lastRoundAt = time.GetTimestamp();
             _daemon.StartGossipRound();
         }
+    }
+
+    private static bool IsSeenByAll(ClusterEvent.CurrentClusterState state) =>
+        state.SeenBy.Count >= state.Members.Count;
+
+    private static bool HasPendingMember(ClusterEvent.CurrentClusterState state) =>
+        state.Members.Any(member => member.Status != MemberStatus.Up);
+
+    private bool NeedsLeaderActions(ClusterEvent.CurrentClusterState state)
+    {
+        if (state.Leader == cluster.SelfAddress)
+        {
+            return HasPendingMember(state);
+        }
+
+        return state.Members.Any(member => member.Status == MemberStatus.Down && member.Address == cluster.SelfAddress);
     }
 
     private static TimeSpan ChooseInterval(int members)

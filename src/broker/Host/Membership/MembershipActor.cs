@@ -72,7 +72,15 @@ public sealed class MembershipActor : ReceiveActor, IWithTimers
         Leading,
     }
 
-    private static readonly TimeSpan TickInterval = TimeSpan.FromMilliseconds(100);
+    /// <summary>
+    /// On a fast link, the metadata was known to be current at most this long ago. On a slower one, ticks at the usual
+    /// pace would let the leases of <see cref="ControllerContact"/> end between two reports.
+    /// </summary>
+    private const int SlowLinkAgeMs = 550;
+
+    private static readonly TimeSpan TickInterval = ScheduledTasks.Grid;
+    private static readonly TimeSpan UrgentTickInterval = TimeSpan.FromMilliseconds(100);
+    private static readonly TimeSpan FastGossipInterval = TimeSpan.FromMilliseconds(600);
     private static readonly TimeSpan HandshakeInterval = TimeSpan.FromMilliseconds(500);
     private static readonly TimeSpan JoinTimeout = TimeSpan.FromSeconds(3);
 
@@ -86,6 +94,7 @@ public sealed class MembershipActor : ReceiveActor, IWithTimers
     private readonly LeaderHandshakes _leaderHandshakes;
     private readonly ExclusionDetector _exclusion;
     private readonly GossipPacer _gossip;
+    private readonly HeartbeatPacer _heartbeats;
     private readonly ReachabilityPublisher _reachability;
     private readonly Dictionary<Address, HandshakeResponse> _peers = [];
     private readonly HashSet<Address> _foreignNodes = [];
@@ -105,6 +114,7 @@ public sealed class MembershipActor : ReceiveActor, IWithTimers
         _leaderHandshakes = new LeaderHandshakes(_timeouts, node.Time);
         _exclusion = new ExclusionDetector(node, _cluster);
         _gossip = new GossipPacer(_cluster, node.Time);
+        _heartbeats = new HeartbeatPacer(_cluster, node.Metadata, node.Time);
         _reachability = new ReachabilityPublisher(_cluster, _deadBrokers.HasEnded, node.Time);
         Receive<Tick>(_ => OnTick());
         Receive<ClusterEvent.IReachabilityEvent>(_ => OnTick());
@@ -173,9 +183,11 @@ public sealed class MembershipActor : ReceiveActor, IWithTimers
         var now = _node.Time.GetTimestamp();
         var status = _node.Quorum();
         UpdateControllerContact(status, now);
+        _heartbeats.PauseOrResumeIfDue(status);
         _reachability.PublishIfDue();
-        _gossip.GossipIfDue();
+        _gossip.StartRoundsIfDue();
         var (state, leader) = DetermineState(status);
+        TickSoonIfUrgent(state, status);
         _node.Link.Tell(new ControllerLink.ControllerAt(leader));
         switch (state)
         {
@@ -207,6 +219,17 @@ public sealed class MembershipActor : ReceiveActor, IWithTimers
 
         TrackUnreachableMembers(state, leader, status);
         _exclusion.CheckQuarantine(status);
+    }
+
+    private void TickSoonIfUrgent(State state, QuorumStatus status)
+    {
+        var isJoining = state is State.Joining or State.Forming;
+        var awaitsElection = status.IsVoter && !status.HasLeaderContact;
+        var leaseEndsSoon = status.HasLeaderContact && status.AtMs - status.CaughtUpMs > SlowLinkAgeMs;
+        if (isJoining || awaitsElection || leaseEndsSoon || _gossip.FindInterval() < FastGossipInterval)
+        {
+            Timers!.StartSingleTimer("urgent", Tick.Instance, UrgentTickInterval);
+        }
     }
 
     private void UpdateControllerContact(QuorumStatus status, long now)

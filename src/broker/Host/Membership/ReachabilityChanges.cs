@@ -11,7 +11,7 @@ namespace Milena.Host.Membership;
 internal sealed class ReachabilityChanges(TimeProvider time)
 {
     /// <summary>Up to this size, a cluster can afford every change.</summary>
-    private const int SmallClusterMembers = 8;
+    public const int SmallClusterMembers = 8;
 
     private static readonly TimeSpan DelayPerMember = TimeSpan.FromMilliseconds(500);
     private static readonly TimeSpan MaxDelay = TimeSpan.FromSeconds(30);

@@ -8,8 +8,8 @@ namespace Milena.Broker.Tests.BrokerSimulation;
 /// <summary>Akka's scheduler, on the clock of the process that creates the actor system.</summary>
 internal sealed class SimulatedScheduler(Config config, ILoggingAdapter log) : SchedulerBase(config, log)
 {
-    /// <summary>Akka's own scheduler fires at its next tick.</summary>
-    private readonly TimeSpan _maxLateness = config.GetTimeSpan("akka.scheduler.tick-duration");
+    private static readonly TimeSpan MaxLateness = TimeSpan.FromMilliseconds(100);
+
     private readonly SimulatedProcess _process = SimulationLoop.Running!.CurrentProcess;
 
     public override TimeSpan MonotonicClock => _process.Loop.Now;
@@ -46,7 +46,7 @@ internal sealed class SimulatedScheduler(Config config, ILoggingAdapter log) : S
         ScheduleAction(initialDelay, interval, action.Run, cancelable);
 
     private void ScheduleAction(TimeSpan delay, TimeSpan? interval, Action action, ICancelable? cancelable) =>
-        _process.Post(delay + _process.Random.NextDuration(_maxLateness), () =>
+        _process.Post(delay + _process.Random.NextDuration(MaxLateness), () =>
         {
             if (cancelable is { IsCancellationRequested: true })
             {
