@@ -3,6 +3,7 @@ using System.Globalization;
 using Milena.Cli.Tables;
 using Milena.Client;
 using Milena.Model;
+using Milena.Operations;
 using Milena.Operations.Partitions;
 
 namespace Milena.Cli.Partitions;
@@ -11,6 +12,7 @@ namespace Milena.Cli.Partitions;
 internal static class Reassignments
 {
     private static readonly TimeSpan PollInterval = TimeSpan.FromMilliseconds(500);
+    private static readonly TimeSpan DirectoriesTimeout = ResponseTimeout.FromSeconds(5);
 
     public static ClusterCommand CreateReassignCommand()
     {
@@ -18,7 +20,7 @@ internal static class Reassignments
         var targetBrokers = new Option<string?>("--brokers")
         {
             HelpName = "N,...",
-            Description = "those that are to hold the partitions  (default: all that respond)"
+            Description = "those that are to hold the partitions  (default: all that respond; cordoned ones only if needed)"
         }.Completing(ClusterNames.Brokers);
         var replicas = new Option<int?>("--replicas", "-r")
         {
@@ -33,6 +35,12 @@ internal static class Reassignments
             var currentReplicas = partitions.ToDictionary(pair => pair.Key, pair => pair.Value.Replicas);
             var racksByBroker =
                 await SelectBrokersWithRacksAsync(session, session.Get(targetBrokers)).ConfigureAwait(false);
+            if (session.Get(targetBrokers) is null)
+            {
+                var needed = session.Get(replicas) ?? currentReplicas.Values.Max(assigned => (int?)assigned.Count) ?? 0;
+                await LeaveOutCordonedBrokersAsync(session, racksByBroker, needed).ConfigureAwait(false);
+            }
+
             var plan = PlanReassignment(currentReplicas, racksByBroker, session.Get(replicas));
             session.Output.WriteRows(
                 plan.OrderBy(pair => pair.Key.Topic, StringComparer.Ordinal)
@@ -150,6 +158,34 @@ internal static class Reassignments
         }
 
         return selectedBrokers;
+    }
+
+    /// <summary>
+    /// Keeps all brokers if fewer than <paramref name="needed"/> would remain, because replicas may stay on a cordoned
+    /// one. A broker that does not describe its directories counts as not cordoned.
+    /// </summary>
+    private static async Task LeaveOutCordonedBrokersAsync(
+        Session session, Dictionary<int, string?> brokers, int needed)
+    {
+        var checks = brokers.Keys.ToDictionary(id => id, id => IsCordonedAsync(session, id));
+        await Task.WhenAll(checks.Values).ConfigureAwait(false);
+        var cordoned = checks.Where(check => check.Value.Result).Select(check => check.Key).ToList();
+        if (brokers.Count - cordoned.Count >= needed)
+        {
+            cordoned.ForEach(id => brokers.Remove(id));
+        }
+    }
+
+    private static async Task<bool> IsCordonedAsync(Session session, int brokerId)
+    {
+        var result = await ResponseTimeout.OrNullAsync<Results<int, IReadOnlyList<LogDirectory>>>(
+            async deadline => await session.Admin
+                .DescribeLogDirectoriesAsync([brokerId], partitions: [], deadline).ConfigureAwait(false),
+            DirectoriesTimeout,
+            session.Stopped).ConfigureAwait(false);
+        var directories = result?.Values.GetValueOrDefault(brokerId) ?? [];
+        return directories.Count > 0
+            && directories.All(directory => directory.IsCordoned || directory.Error is not null);
     }
 
     private static async Task WaitForReassignmentsAsync(Session session, List<TopicPartition> partitions)

@@ -235,6 +235,10 @@ public sealed record BrokerFacts(int Id, bool IsFenced = false, string? Versions
 
     public bool Responds => !IsFenced && !IsSilent;
 
+    /// <summary>Whether no log directory takes new replicas.</summary>
+    internal bool IsCordoned =>
+        Directories.Count > 0 && Directories.All(directory => directory.IsCordoned || directory.HasFailed);
+
     /// <summary>Whether the broker reports that it has no contact with a leader of the metadata quorum.</summary>
     public bool IsCutOff => Responds && Report?.QuorumLeader < 0;
 

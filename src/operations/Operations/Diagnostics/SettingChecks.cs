@@ -24,8 +24,20 @@ internal sealed class SingleCopies : ICheck
             Danger.Warning,
             $"These topics have one replica in a cluster of {facts.Brokers.Count} brokers, and lose their records with a disk: "
                 + $"{Checks.Names(names)}.",
-            "Give them more: milena partition reassign TOPIC --brokers "
-                + $"{string.Join(',', facts.Brokers.Take(RecommendedReplicas).Select(broker => broker.Id))} --replicas {RecommendedReplicas}")];
+            FormatAdvice(facts))];
+    }
+
+    private static string FormatAdvice(Facts facts)
+    {
+        var ids = facts.Brokers.Where(broker => !broker.IsCordoned).Select(broker => broker.Id).ToList();
+        if (ids.Count < RecommendedReplicas)
+        {
+            return "Too few brokers take new replicas. Add brokers, or reset cordoned.log.dirs. Then: "
+                + $"milena partition reassign TOPIC --replicas {RecommendedReplicas}";
+        }
+
+        return "Give them more: milena partition reassign TOPIC --brokers "
+            + $"{string.Join(',', ids.Take(RecommendedReplicas))} --replicas {RecommendedReplicas}";
     }
 }
 

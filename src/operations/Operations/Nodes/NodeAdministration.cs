@@ -60,7 +60,7 @@ internal sealed class NodeAdministration(AdminClient admin, HealthReader health,
         {
             IsFenced = broker.IsFenced,
             Responds = broker.Responds,
-            IsCordoned = broker.Directories.Count > 0 && broker.Directories.All(directory => directory.IsCordoned),
+            IsCordoned = broker.IsCordoned,
             CanBecomeVoter = broker.Report?.Membership?.CanBecomeVoter == true,
             Disks = [.. DescribeDisks(broker)],
         };

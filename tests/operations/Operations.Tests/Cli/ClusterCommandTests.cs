@@ -3,6 +3,7 @@ using System.Net.Sockets;
 using System.Text.Json;
 using Milena.Client;
 using Milena.Commands;
+using Milena.Support;
 using Milena.Testing;
 
 namespace Milena.Operations.Tests.Cli;
@@ -86,6 +87,31 @@ public sealed class ClusterCommandTests(ClusterCommandTests.ThreeNodes milena)
         Assert.Equal(
             (ExitCodes.Failure, $"milena: The topic '{topic}' has no partition 4: its last one is 3.\n"),
             (missing.ExitCode, missing.Errors));
+    }
+
+    [Fact]
+    public async Task A_reassignment_leaves_out_cordoned_brokers_if_enough_others_remain()
+    {
+        var topic = NewName("cordoned");
+        (await RunAsync("topic", "create", topic, "--partitions", "3", "--replicas", "3")).Succeeded();
+        (await RunAsync("config", "set", "broker", "1", "cordoned.log.dirs=*")).Succeeded();
+        try
+        {
+            await Wait.UntilAsync(
+                async () => (await RunAsync("partition", "directories", "1")).Succeeded().Contains("cordoned"));
+            (await RunAsync("partition", "reassign", topic, "--wait")).Succeeded();
+            (await RunAsync("partition", "reassign", topic, "--replicas", "2", "--wait")).Succeeded();
+            await Wait.UntilAsync(async () => (await Client.Admin.DescribeTopicAsync(topic)).Partitions
+                .All(partition => partition.Replicas.Order().SequenceEqual([2, 3])));
+        }
+        finally
+        {
+            (await RunAsync("config", "reset", "broker", "1", "cordoned.log.dirs")).Succeeded();
+        }
+
+        // The other tests need the broker, and the controller learns of the reset a moment later.
+        await Wait.UntilAsync(
+            async () => (await RunAsync("topic", "create", NewName("after"), "--replicas", "3")).ExitCode == 0);
     }
 
     [Fact]

@@ -194,6 +194,17 @@ public sealed class CheckTests
     public void Names_in_suggested_commands_are_quoted_for_the_shell(string name, string word) =>
         Assert.EndsWith($"restart {word}", FailedConnectors.Of(new ConnectorFacts(name, Condition.Failed))!.Remedy);
 
+    [Theory]
+    [InlineData(3, "Too few brokers take new replicas")]
+    [InlineData(4, "--brokers 2,3,4 ")]
+    public void The_advice_for_single_replicas_names_no_cordoned_broker(int brokerCount, string expected)
+    {
+        var brokers = Enumerable.Range(1, brokerCount)
+            .Select(id => new BrokerFacts(id) { Directories = [new("/data") { IsCordoned = id == 1 }] });
+        var facts = Topics(Topic(replicas: [1])) with { Brokers = [.. brokers] };
+        Assert.Contains(expected, Assert.Single(new SingleCopies().Check(facts)).Remedy);
+    }
+
     /// <summary>Covers the checks for risky topic and broker settings.</summary>
     [Fact]
     public void Settings()
