@@ -245,7 +245,9 @@ public sealed class ControllerActor : ReceiveActor, IWithTimers
         }
         catch (Exception e)
         {
-            _logger.Error(e, "Epoch {0}: cannot write a decision of {1} records", _epoch, records.Count);
+            // Losing the leadership is normal, for example while the node stops.
+            var level = e is NotControllerException ? Akka.Event.LogLevel.InfoLevel : Akka.Event.LogLevel.ErrorLevel;
+            _logger.Log(level, e, "Epoch {0}: cannot write a decision of {1} records", _epoch, records.Count);
             FailPendingRequests(e);
             Context.Stop(Self);
             return (-1, e);
