@@ -23,7 +23,7 @@ internal static partial class ReplicationEvents
     [LoggerMessage(4, LogLevel.Error, "{Path}: the checkpoints cannot be written")]
     public static partial void CheckpointFailed(ILogger logger, string path, Exception error);
 
-    [LoggerMessage(5, LogLevel.Warning, "Broker {Leader} cannot be fetched from: {Reason}; tried again until it can")]
+    [LoggerMessage(5, LogLevel.Warning, "Broker {Leader} cannot be fetched from, and is tried again: {Reason}")]
     public static partial void LeaderLost(ILogger logger, int leader, string reason);
 
     [LoggerMessage(
