@@ -8,7 +8,8 @@ namespace Milena.Replication;
 /// </summary>
 /// <param name="maxBatch">The maximum number of replicas in one request.</param>
 /// <param name="maxBackoff">
-/// The longest pause between two attempts. The first pause is 100 ms, and each further one doubles.
+/// The longest pause between two attempts, unless the outage is long. The first pause is 100 ms, and each further one
+/// doubles.
 /// </param>
 /// <remarks>
 /// Thread-safe. A request with an unknown outcome is sent again, so it must be harmless if the controller handles it
@@ -18,6 +19,10 @@ internal abstract class ControllerBatches<T>(
     Func<long?> brokerEpoch, int maxBatch, TimeSpan maxBackoff, TimeProvider time) : IDisposable
     where T : class
 {
+    /// <summary>A failover ends within these attempts. After them, the cluster may be overloaded.</summary>
+    private const int QuickAttempts = 40;
+
+    private static readonly TimeSpan LongOutageBackoff = TimeSpan.FromSeconds(1);
     private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(5);
     private static readonly TimeSpan MinBackoff = TimeSpan.FromMilliseconds(100);
 
@@ -87,7 +92,7 @@ internal abstract class ControllerBatches<T>(
 
     private async Task SendAllAsync()
     {
-        var pause = MinBackoff;
+        var failures = 0L;
         while (GetNextBatchOrStopSending() is { } batch)
         {
             var responded = false;
@@ -107,13 +112,25 @@ internal abstract class ControllerBatches<T>(
 
             if (responded)
             {
-                pause = MinBackoff;
+                failures = 0;
                 continue;
             }
 
-            await Task.Delay(pause, time, _stopped.Token).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
-            pause = pause * 2 < maxBackoff ? pause * 2 : maxBackoff;
+            await Task.Delay(ChooseBackoff(failures), time, _stopped.Token)
+                .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            failures++;
         }
+    }
+
+    private TimeSpan ChooseBackoff(long earlierFailures)
+    {
+        if (earlierFailures >= QuickAttempts)
+        {
+            return maxBackoff > LongOutageBackoff ? maxBackoff : LongOutageBackoff;
+        }
+
+        var doubled = MinBackoff * Math.Pow(2, earlierFailures);
+        return doubled < maxBackoff ? doubled : maxBackoff;
     }
 
     private Dictionary<ReplicaId, T>? GetNextBatchOrStopSending()

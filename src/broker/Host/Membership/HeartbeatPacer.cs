@@ -6,22 +6,19 @@ namespace Milena.Host.Membership;
 
 /// <summary>
 /// Pauses this node's Akka heartbeats while they cannot tell anything new: the cluster is large, this node does not
-/// vote, and the quorum's leader hears every member.
+/// vote, and no member is fenced.
 /// </summary>
 /// <remarks>
 /// In a large cluster, the leader fences a failed broker before gossip could report it. That resumes the heartbeats,
 /// which Akka needs to remove the member. The node always responds to the heartbeats of others.
+/// The pause outlasts the loss of the quorum's leader: no member is removed then, and overload may be the cause.
 /// </remarks>
 internal sealed class HeartbeatPacer(Cluster cluster, MetadataStore metadata, TimeProvider time)
 {
     private static readonly TimeSpan CheckInterval = TimeSpan.FromSeconds(1);
 
-    /// <summary>A leader that is only slow must not cause more work. Without any leader, no broker is fenced.</summary>
-    private static readonly TimeSpan MaxTimeWithoutLeader = TimeSpan.FromSeconds(10);
-
     private readonly ClusterDaemon _daemon = new(cluster);
     private long _checkedAt;
-    private long _leaderHeardAt;
 
     /// <summary>Whether every member of a large cluster is up, reachable, and a broker that is not fenced.</summary>
     public static bool IsLargeAndHealthy(
@@ -44,13 +41,7 @@ internal sealed class HeartbeatPacer(Cluster cluster, MetadataStore metadata, Ti
         }
 
         _checkedAt = time.GetTimestamp();
-        if (status.HasLeaderContact)
-        {
-            _leaderHeardAt = _checkedAt;
-        }
-
-        var lacksLeader = time.GetElapsedTime(_leaderHeardAt) > MaxTimeWithoutLeader;
-        if (status.IsVoter || lacksLeader || !IsLargeAndHealthy(cluster.State, metadata.Current.Brokers.Values))
+        if (status.IsVoter || !IsLargeAndHealthy(cluster.State, metadata.Current.Brokers.Values))
         {
             _daemon.ResumeHeartbeats();
             return;

@@ -191,6 +191,10 @@ public sealed class MembershipActor : ReceiveActor, IWithTimers
         _node.Link.Tell(new ControllerLink.ControllerAt(leader));
         switch (state)
         {
+            case State.Discovering when status.LeaderId is null && IsObserverInCluster(status):
+                // It learns of the next leader from the quorum. Handshakes of all observers would slow the voters.
+                _exclusion.Reset();
+                break;
             case State.Discovering:
                 // Only voters can lead, and only they must learn that most nodes have downed them. If all nodes asked
                 // all others, an election in a large cluster would cause a flood.
@@ -220,6 +224,9 @@ public sealed class MembershipActor : ReceiveActor, IWithTimers
         TrackUnreachableMembers(state, leader, status);
         _exclusion.CheckQuarantine(status);
     }
+
+    private bool IsObserverInCluster(QuorumStatus status) =>
+        !status.IsVoter && _cluster.SelfMember.Status == MemberStatus.Up;
 
     private void TickSoonIfUrgent(State state, QuorumStatus status)
     {

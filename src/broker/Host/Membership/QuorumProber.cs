@@ -39,6 +39,7 @@ internal sealed partial class QuorumProber : ReceiveActor, IWithTimers
     private const int QuietTicks = 2;
 
     private const int TicksBetweenObserverProbes = 8;
+    private const int TicksBetweenProbesInLongOutage = 32;
 
     /// <summary>A node with a new disk can have an old epoch too, until it has found the leader.</summary>
     private const int ProbesBeforeError = 10;
@@ -94,7 +95,13 @@ internal sealed partial class QuorumProber : ReceiveActor, IWithTimers
     private bool IsProbeDue(QuorumStatus status)
     {
         var isObserver = !status.IsVoter && status.Voters.Count > 0;
-        return !isObserver || _ticksWithoutLeader % TicksBetweenObserverProbes == 0;
+        if (!isObserver)
+        {
+            return true;
+        }
+
+        var isOutageLong = _ticksWithoutLeader > TicksBetweenProbesInLongOutage;
+        return _ticksWithoutLeader % (isOutageLong ? TicksBetweenProbesInLongOutage : TicksBetweenObserverProbes) == 0;
     }
 
     private void ProbeFormerVoters(QuorumStatus status)

@@ -234,6 +234,7 @@ public sealed partial class QuorumMachine
         if (isOutdated && !IsVoter)
         {
             // An observer waits longer only to keep its connection. So old a response must not renew its contact.
+            _extension.RecordTimeout(_now);
             _fetchSlot.SetEarliestSendTime(_now);
             return;
         }

@@ -122,19 +122,24 @@ public sealed partial class QuorumMachine
 
     /// <summary>How long the transport waits for the response to a request that was just sent.</summary>
     /// <remarks>
-    /// The search for a leader does not wait longer, because it can ask another voter. Neither does a resignation,
-    /// because the node's stop waits for it. Observers are slow to give up, because a timeout ends the connection, and
-    /// new ones from all observers would overwhelm a slow leader.
+    /// A voter's search for a leader does not wait longer, because it can ask another voter. Neither does a
+    /// resignation, because the node's stop waits for it. Observers are slow to give up, because a timeout ends the
+    /// connection, and new ones from all observers would overwhelm slow voters.
     /// </remarks>
     public int GetTimeoutMs(QuorumOutput.Send send)
     {
-        if (_discovery.IsInFlight(send.Token) || send.Request is EndQuorumEpochRequest)
+        if (send.Request is EndQuorumEpochRequest)
         {
             return _settings.RequestTimeoutMs;
         }
 
-        var minExtensionMs = IsVoter ? 0 : 2 * _settings.FetchTimeoutMs;
-        return _settings.RequestTimeoutMs + Math.Max(_extension.Ms, minExtensionMs);
+        var observerGraceMs = IsVoter ? 0 : 2 * _settings.FetchTimeoutMs;
+        if (_discovery.IsInFlight(send.Token))
+        {
+            return _settings.RequestTimeoutMs + Math.Min(_extension.Ms, observerGraceMs);
+        }
+
+        return _settings.RequestTimeoutMs + Math.Max(_extension.Ms, observerGraceMs);
     }
 
     public bool IsVoter => _log.Voters.Contains(_self.Key);

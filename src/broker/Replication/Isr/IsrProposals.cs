@@ -24,7 +24,7 @@ internal sealed class IsrProposals(
     private static readonly TimeSpan RetryAfter = TimeSpan.FromMilliseconds(100);
 
     /// <summary>
-    /// Limits the warnings: the controller may be unreachable for hours, and gets ten requests a second.
+    /// Limits the warnings: the controller may be unreachable for hours.
     /// </summary>
     private static readonly TimeSpan ReportInterval = TimeSpan.FromMinutes(1);
 

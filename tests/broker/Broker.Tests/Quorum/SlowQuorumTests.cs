@@ -208,6 +208,14 @@ public sealed class SlowQuorumTests
         Assert.Contains(observer.TakeSends<FetchRequest>(), send => send.To.Id == 3);
     }
 
+    [Fact]
+    public void An_observer_on_a_slow_link_gets_contact_although_its_first_response_is_too_old()
+    {
+        var observer = new MachineFixture(voters: 0, settings: new() { FetchTimeoutMs = 4000 }).Follow();
+        RespondToFetches(observer, count: 2, afterMs: 1100);
+        Assert.True(observer.HasLeaderContact);
+    }
+
     [Theory]
     [InlineData(0, 1, true)]
     [InlineData(1, 1, false)]

@@ -58,10 +58,6 @@ public sealed class HeartbeatPacerTests : IAsyncLifetime
         await AwaitPauseAsync(pacer);
         await AwaitHeartbeatsAsync(pacer, Observer with { IsVoter = true });
 
-        await AwaitPauseAsync(pacer);
-        _time.Advance(TimeSpan.FromSeconds(10));
-        await AwaitHeartbeatsAsync(pacer, Observer with { HasLeaderContact = false });
-
         var state = Self.State;
         Assert.False(IsLargeAndHealthy(state.Copy(members: state.Members.Remove(state.Members[1]))));
         Assert.False(IsLargeAndHealthy(state.Copy(unreachable: [state.Members[1]])));
