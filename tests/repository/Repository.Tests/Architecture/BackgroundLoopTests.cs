@@ -17,6 +17,7 @@ public sealed class BackgroundLoopTests
         ["Threading: LoopWatchdog.WatchLoops"] = "Only starting a thread can fail, and it tries that again.",
         ["Storage: DiskThreads.RunQueuedTasks"] = "It only runs tasks, and each task hands its exception to the caller that awaits it.",
         ["Storage: WorkThread.RunQueuedActions"] = "An exception ends the process with its trace. To go on would skip a flush or a truncation.",
+        ["Host: NodeScheduler.RunDueTasks"] = "It logs the failure of each timer, and goes on with the next.",
         ["Coordinators: MarkerDelivery.SendQueuedBatchesAsync"] = "It hands each failure to the transactions that wait for it, and these try again.",
         ["Broker: ShareStateWriter.RunWriteLoopAsync"] = "It hands each failure to the consumers that wait for it, and ends its share partition.",
         ["Sql.Server: TableWriter.WriteBatchesAsync"] = "It hands each failure to the statements that wait for it.",
