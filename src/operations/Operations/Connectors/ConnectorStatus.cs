@@ -71,6 +71,9 @@ public sealed record JobState(
     /// <summary>A one-sentence reason for the failure or the retries; otherwise null.</summary>
     public string? Reason { get; } = SummarizeReason(Trace, Retrying);
 
+    /// <summary>The trace of the failure, also if the job has just restarted after it; otherwise null.</summary>
+    internal string? LastTrace => Trace ?? (Retrying is { HasFailed: true } ? Retrying.Reason : null);
+
     internal static JobState Of(JsonNode job) => new(
         (string)job["state"]!,
         (string?)job["worker_id"] ?? "",
@@ -148,6 +151,9 @@ public sealed record ConnectorStatus(
         Tasks.Count > 0 && Tasks.All(task => task.RecordsPerSecond is not null)
             ? Tasks.Sum(task => task.RecordsPerSecond)
             : null;
+
+    /// <summary>The trace of the connector's failure, or else of a task's; null if nothing has failed.</summary>
+    internal string? LastTrace => Tasks.Prepend(State).Select(job => job.LastTrace).OfType<string>().FirstOrDefault();
 
     private JobState Worst => Tasks.Prepend(State).MinBy(job => (job.Condition, job.Retrying?.Since))!;
 
