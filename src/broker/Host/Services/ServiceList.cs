@@ -12,7 +12,7 @@ namespace Milena.Host.Services;
 /// </remarks>
 public sealed partial class ServiceList
 {
-    private static readonly TimeSpan SlowStartInterval = TimeSpan.FromSeconds(10);
+    private static readonly TimeSpan ReminderInterval = TimeSpan.FromSeconds(10);
     private static readonly TimeSpan AbortTimeout = TimeSpan.FromSeconds(2);
 
     private readonly TimeProvider _time;
@@ -106,16 +106,21 @@ public sealed partial class ServiceList
         failures.ForEach(failure => StopFailed(_logger, failure));
     }
 
-    /// <summary>Names the service in the log for as long as its start is slow.</summary>
     private async Task StartServiceAsync(INodeService service, CancellationToken stopping)
     {
-        var startedAt = _time.GetTimestamp();
-        await using var reminder = _time.CreateTimer(
-            _ => StartsSlowly(_logger, service.Name, (int)_time.GetElapsedTime(startedAt).TotalSeconds),
-            null,
-            SlowStartInterval,
-            SlowStartInterval);
+        await using var reminder = CreateReminder(service, "start");
         await service.StartAsync(stopping);
+    }
+
+    /// <summary>Names the service in the log at intervals, until the timer is disposed.</summary>
+    private ITimer CreateReminder(INodeService service, string phase)
+    {
+        var startedAt = _time.GetTimestamp();
+        return _time.CreateTimer(
+            _ => IsSlow(_logger, (int)_time.GetElapsedTime(startedAt).TotalSeconds, service.Name, phase),
+            null,
+            ReminderInterval,
+            ReminderInterval);
     }
 
     /// <param name="failed">The service that failed to start and is not drained; null if all started.</param>
@@ -143,6 +148,8 @@ public sealed partial class ServiceList
     private async Task<bool> RunPhaseAsync(
         INodeService service, string phase, Func<Task> run, TimeSpan timeout, List<ServiceFailedException> failures)
     {
+        // Before the call, which may block this thread.
+        await using var reminder = CreateReminder(service, phase);
         var running = InvokePhaseAsync();
         try
         {
@@ -233,8 +240,8 @@ public sealed partial class ServiceList
     private static partial void TookTooLong(ILogger log, string service, string phase, TimeSpan timeout);
 
     [LoggerMessage(
-        Level = LogLevel.Information, Message = "The node has waited {Seconds} s for the service {Service} to start")]
-    private static partial void StartsSlowly(ILogger log, string service, int seconds);
+        Level = LogLevel.Information, Message = "The node has waited {Seconds} s for the service {Service} to {Phase}")]
+    private static partial void IsSlow(ILogger log, int seconds, string service, string phase);
 
     [LoggerMessage(Level = LogLevel.Error, Message = "The node did not stop in order")]
     private static partial void StopFailed(ILogger log, ServiceFailedException cause);

@@ -123,10 +123,14 @@ public sealed class ServiceListTests
         await services.StartAsync(default);
         var stopping = services.StopAsync();
         Assert.Equal("stop replicas", _calls[^1]);
+        _time.Advance(TimeSpan.FromSeconds(10));
+        Assert.Equal("The node has waited 10 s for the service replicas to stop", Assert.Single(logs.Messages));
         _time.Advance(Service.StopLimit);
         await stopping.InTime();
         Assert.Equal(["stop replicas", "abort replicas", "stop disks"], _calls[^3..]);
-        Assert.StartsWith("The service replicas did not stop within", Assert.Single(logs.Messages));
+        Assert.Single(
+            logs.Messages,
+            message => message.StartsWith("The service replicas did not stop within", StringComparison.Ordinal));
     }
 
     [Fact]
