@@ -54,6 +54,7 @@ public sealed class ClusterRestore(MilenaClient client, IBackupStore store)
         if (DisplacedSinks.Describe(plans) is { } risk)
         {
             notes.Add(risk);
+            options.ReportRisk?.Invoke(risk);
         }
 
         var groups = new GroupRestore(_admin, notes);

@@ -21,6 +21,11 @@ public sealed record RestoreOptions(
 
     /// <summary>The <see cref="BackupTopic.Generation"/> of the topics; null for the newest of each.</summary>
     public int? Generation { get; init; }
+
+    /// <summary>
+    /// Gets a description of what the restore may damage, before anything is changed. The result's notes repeat it.
+    /// </summary>
+    public Action<string>? ReportRisk { get; init; }
 }
 
 /// <param name="Notes">Messages about anything that could not be restored exactly.</param>

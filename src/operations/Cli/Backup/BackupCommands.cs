@@ -81,6 +81,8 @@ internal static class BackupCommands
             "restore", "write a backup into a cluster", session => TranslateErrorsAsync(async () =>
             {
                 using var store = source.Open(session);
+                using var progress = new LateProgress(session, session.Get(dryRun) ? "Checking" : "Restoring");
+                var printedRisks = new List<string>();
                 var options = new RestoreOptions(
                     TopicCommands.CreateNameMatcher(session.Get(topics)),
                     Options.ParseAssignments(session.Get(settings)!),
@@ -90,8 +92,13 @@ internal static class BackupCommands
                 {
                     IncludeDeleted = session.Get(includeDeleted),
                     Generation = session.Get(generation),
+                    ReportRisk = risk =>
+                    {
+                        progress.Hide();
+                        PrintNotes(session, [risk]);
+                        printedRisks.Add(risk);
+                    },
                 };
-                using var progress = new LateProgress(session, options.CheckOnly ? "Checking" : "Restoring");
                 var result = await new ClusterRestore(session.Client, store)
                     .RunAsync(options, progress.Report, session.Stopped)
                     .ConfigureAwait(false);
@@ -107,7 +114,7 @@ internal static class BackupCommands
                     ("records", result.Records),
                     ("groups", result.Groups),
                     ("notes", result.Notes));
-                PrintNotes(session, result.Notes);
+                PrintNotes(session, [.. result.Notes.Where(note => !printedRisks.Contains(note))]);
             }),
             "All files are checked before anything is changed. After an interruption, run the same command again. "
                 + "Records that are older than the retention.ms of their topic are deleted soon after: "
@@ -163,6 +170,13 @@ internal static class BackupCommands
             _bar.Report(done);
         }
 
-        public void Dispose() => _bar?.Dispose();
+        /// <summary>Removes the bar until the next report.</summary>
+        public void Hide()
+        {
+            _bar?.Dispose();
+            _bar = null;
+        }
+
+        public void Dispose() => Hide();
     }
 }

@@ -220,6 +220,8 @@ public sealed class BackupCommandTests(BackupCommandTests.Source milena)
         Assert.DoesNotContain("These sinks", withoutSink.Errors);
         Assert.Contains($"their records get new offsets: {topic}.", dryRun.Errors);
         Assert.Contains($"their records get new offsets: {topic}.", restored.Errors);
+        Assert.StartsWith("These sinks", restored.Errors);
+        Assert.Equal(0, restored.Errors.LastIndexOf("These sinks", StringComparison.Ordinal));
         Assert.Equal(0, restored.ExitCode);
     }
 
