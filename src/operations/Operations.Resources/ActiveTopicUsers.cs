@@ -8,6 +8,8 @@ namespace Milena.Operations.Resources;
 /// <param name="laggingGroups">By topic, the groups that have yet to read some of its records.</param>
 internal sealed class ActiveTopicUsers(List<GroupDescription> groups, ILookup<string, string> laggingGroups)
 {
+    private static readonly TimeSpan OffsetsTimeout = ResponseTimeout.FromSeconds(10);
+
     /// <summary>Groups that this client may not describe are left out.</summary>
     /// <param name="topics">The topics whose users are needed.</param>
     public static async Task<ActiveTopicUsers> ReadAsync(
@@ -25,6 +27,28 @@ internal sealed class ActiveTopicUsers(List<GroupDescription> groups, ILookup<st
 
         var lagging = await FindLaggingGroupsAsync(admin, described.Values.Keys, topics, cancellation);
         return new([.. described.Values.Values], lagging);
+    }
+
+    /// <summary>Finds the topics that have a record from the last day. Producers leave no other trace.</summary>
+    /// <remarks>Partitions without a leader are left out, because a warning must not hold up a plan.</remarks>
+    /// <returns>Null if a leader does not respond soon.</returns>
+    public static async Task<HashSet<string>?> FindWrittenTopicsAsync(
+        AdminClient admin, HashSet<string> topics, CancellationToken cancellation)
+    {
+        var described = await admin.DescribeTopicsAsync(topics, cancellation: cancellation);
+        var dayAgo = OffsetSpec.At(DateTimeOffset.UtcNow.AddDays(-1));
+        var wanted = described.Values.Values
+            .SelectMany(topic => topic.Partitions.Index()
+                .Where(partition => partition.Item.Leader is not null)
+                .Select(partition => new TopicPartition(topic.Name, partition.Index)))
+            .ToDictionary(partition => partition, _ => dayAgo);
+        var found = await ResponseTimeout.OrNullAsync(
+            async deadline => await admin.ListOffsetsAsync(wanted, readCommitted: false, deadline),
+            OffsetsTimeout,
+            cancellation);
+        return found?.Values.Where(offset => offset.Value.Offset is not null)
+            .Select(offset => offset.Key.Topic)
+            .ToHashSet();
     }
 
     /// <returns>A running group that reads the topic or keeps its state there; null if there is none.</returns>

@@ -114,6 +114,13 @@ internal sealed partial class TopicResources(ResourceServers servers)
         var checksUse = obsolete.Count > 0 && plan.Options is { Prune: true, PrunesTopicsInUse: false };
         var names = obsolete.Select(topic => topic.Name).ToHashSet();
         var users = checksUse ? await ActiveTopicUsers.ReadAsync(servers.Admin, wanted, names, cancellation) : null;
+        var written =
+            checksUse ? await ActiveTopicUsers.FindWrittenTopicsAsync(servers.Admin, names, cancellation) : [];
+        if (written is null)
+        {
+            plan.AddNote("A broker is slow, so the plan cannot tell whether producers use the topics that it deletes.");
+        }
+
         foreach (var topic in obsolete)
         {
             plan.Delete(Kind, topic.Name, "All its records are deleted.", stop => DeleteTopicAsync(topic, stop));
@@ -128,6 +135,10 @@ internal sealed partial class TopicResources(ResourceServers servers)
             {
                 // No rejection: the group of a retired application looks like that of one which runs at night.
                 plan.AddNote($"The group '{dependent}' has unread records or state in the topic '{topic.Name}'.");
+            }
+            else if (written?.Contains(topic.Name) is true)
+            {
+                plan.AddNote($"The topic '{topic.Name}' has got records within a day. A producer may still use it.");
             }
         }
     }

@@ -471,7 +471,7 @@ public sealed class ResourceCommandTests(WholeNode node)
     [Fact]
     public async Task Pruning_warns_of_the_unread_records_and_the_state_of_a_stopped_application()
     {
-        var file = node.Write("topics: {night-unread: {}, night-read: {}, night-totals-changelog: {}}");
+        var file = node.Write("topics: {night-unread: {}, night-read: {}, night-totals-changelog: {}, night-idle: {}}");
         AssertSuccess(await node.RunAsync("apply", file));
         await using var client = MilenaClient.Connect(node.Server);
         await client.SendAsync("night-unread", "key", "value");
@@ -486,6 +486,8 @@ public sealed class ResourceCommandTests(WholeNode node)
         Assert.DoesNotContain("'night' uses it", plan.Errors, StringComparison.Ordinal);
         var named = Regex.Matches(plan.Errors, "'night' has unread records or state in the topic '([^']+)'");
         Assert.Equal(["night-totals-changelog", "night-unread"], named.Select(match => match.Groups[1].Value));
+        var written = Regex.Matches(plan.Errors, "'(night-[^']+)' has got records within a day");
+        Assert.Equal("night-read", Assert.Single(written).Groups[1].Value);
     }
 
     [Fact]
