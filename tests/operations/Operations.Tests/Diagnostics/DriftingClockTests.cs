@@ -19,6 +19,19 @@ public sealed class DriftingClockTests
     public void A_slow_or_repeated_request_is_no_drift() => Assert.Empty(
         Check(Read(1, clock: 0), Read(2, clock: 19, receivedAt: 20), Read(3, clock: 30, sentAt: 30, receivedAt: 31)));
 
+    [Fact]
+    [FollowsAdvice(typeof(DriftingClocks))]
+    public void The_alert_ends_once_the_clocks_are_synchronized()
+    {
+        var alerts = new AlertTracker(hold: TimeSpan.Zero, TimeProvider.System);
+
+        alerts.Enter(new Facts { Brokers = [Read(1, clock: 0), Read(2, clock: 60)] });
+        Assert.Contains(alerts.Present, alert => alert.Id == nameof(DriftingClocks));
+
+        alerts.Enter(new Facts { Brokers = [Read(1, clock: 0), Read(2, clock: 0)] });
+        Assert.DoesNotContain(alerts.Present, alert => alert.Id == nameof(DriftingClocks));
+    }
+
     private static IEnumerable<Finding> Check(params BrokerFacts[] brokers) =>
         new DriftingClocks().Check(new Facts { Brokers = brokers });
 
