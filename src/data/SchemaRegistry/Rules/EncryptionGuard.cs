@@ -118,29 +118,31 @@ internal static class EncryptionGuard
         }
     }
 
-    /// <summary>Finds data that an older version has in clear, and the latest encrypts.</summary>
+    /// <summary>Finds data that one version has in clear, and another encrypts.</summary>
     /// <returns>A phrase that names the data; null if there is none, or if a schema cannot be read.</returns>
     public static string? FindClearData(
-        SchemaReader reader, RegistryState state, SchemaVersion old, SchemaVersion latest)
+        SchemaReader reader, RegistryState state, SchemaVersion version, SchemaVersion encrypting)
     {
-        if (latest.RuleSet is null || SchemaRules.Of(latest.Metadata, latest.RuleSet) is not { Encrypts: true } rules)
+        if (encrypting.RuleSet is null
+            || SchemaRules.Of(encrypting.Metadata, encrypting.RuleSet) is not { Encrypts: true } encryptingRules)
         {
             return null;
         }
 
-        var oldRules = SchemaRules.Of(old.Metadata, old.RuleSet);
-        if (EncryptsAllFields(rules) && oldRules is not { Encrypts: true })
+        var rules = SchemaRules.Of(version.Metadata, version.RuleSet);
+        if (EncryptsAllFields(encryptingRules) && rules is not { Encrypts: true })
         {
             return "its records";
         }
 
-        if (reader.TryRead(state, old) is not { } oldSchema || reader.TryRead(state, latest) is not { } schema)
+        if (reader.TryRead(state, version) is not { } schema
+            || reader.TryRead(state, encrypting) is not { } encryptingSchema)
         {
             return null;
         }
 
-        var counts = CountFieldsByName(schema, rules, ListEncryptedTags(rules));
-        return FindUntaggedField(counts, oldSchema, oldRules) is { } field ? $"the field '{field}'" : null;
+        var counts = CountFieldsByName(encryptingSchema, encryptingRules, ListEncryptedTags(encryptingRules));
+        return FindUntaggedField(counts, schema, rules) is { } field ? $"the field '{field}'" : null;
     }
 
     /// <returns>The name of a field that only the latest version encrypts; null if there is none.</returns>

@@ -46,7 +46,7 @@ internal sealed class VersionHazards(SchemaReader reader)
                     continue;
                 }
 
-                result = new SubjectResult(config, [.. CheckSubject(state, subject, config)]);
+                result = new SubjectResult(config, CheckSubject(state, subject, config));
                 _bySubject.AddOrUpdate(versions, result);
             }
 
@@ -91,25 +91,42 @@ internal sealed class VersionHazards(SchemaReader reader)
         $"Then end this alert: send the registry PUT /config/{Uri.EscapeDataString(latest.Subject)} with "
         + $"{{\"acceptedVersion\": {latest.Version}}}. Keep the older versions, because their records need them.";
 
-    private IEnumerable<ServiceWarning> CheckSubject(RegistryState state, string subject, SubjectConfig config)
+    private List<ServiceWarning> CheckSubject(RegistryState state, string subject, SubjectConfig config)
     {
         var newestFirst = state.LiveVersionsOf(subject).Reverse().ToList();
         var latest = newestFirst[0];
         var older = newestFirst.Skip(1).Where(old => old.Version >= (config.AcceptedVersion ?? 0)).ToList();
         var covered = Compatibility.SelectVersionsToCheck(config, latest.Metadata, older);
-        return FindClearData(state, latest, older).Take(1).Concat(FindChangedUnits(state, latest, covered).Take(1));
+        return
+        [
+            .. FindClearData(state, latest, older).Take(1),
+            .. FindLostEncryption(state, latest, older).Take(1),
+            .. FindChangedUnits(state, latest, covered).Take(1),
+        ];
     }
 
     private IEnumerable<ServiceWarning> FindClearData(
         RegistryState state, SchemaVersion latest, IEnumerable<SchemaVersion> older) =>
         from old in older
-        let data = EncryptionGuard.FindClearData(reader, state, old, latest)
+        let data = EncryptionGuard.FindClearData(reader, state, version: old, encrypting: latest)
         where data is not null
         select new ServiceWarning(
             $"encryption of {latest.Subject}",
             $"Version {latest.Version} of the subject '{latest.Subject}' encrypts {data}. "
                 + $"Writers that still use version {old.Version} do not.",
             $"Restart all its writers with the newest version. {SuggestAcceptance(latest)}");
+
+    private IEnumerable<ServiceWarning> FindLostEncryption(
+        RegistryState state, SchemaVersion latest, IEnumerable<SchemaVersion> older) =>
+        from old in older
+        let data = EncryptionGuard.FindClearData(reader, state, version: latest, encrypting: old)
+        where data is not null
+        select new ServiceWarning(
+            $"lost encryption of {latest.Subject}",
+            $"Version {old.Version} of the subject '{latest.Subject}' encrypts {data}. "
+                + $"The newest version, {latest.Version}, does not.",
+            "If a tag is misspelled or missing, register a corrected version. Otherwise check that the data may be "
+                + $"in clear. {SuggestAcceptance(latest)}");
 
     private IEnumerable<ServiceWarning> FindChangedUnits(
         RegistryState state, SchemaVersion latest, IEnumerable<SchemaVersion> older) =>

@@ -98,6 +98,20 @@ public sealed class VersionHazardTests(MilenaFixture milena) : IClassFixture<Mil
         Assert.Empty(await ListAsync(registry));
     }
 
+    [Fact]
+    public async Task A_misspelled_tag_in_the_newest_version_is_a_warning_until_it_is_accepted()
+    {
+        await using var registry = await StartAsync(milena.Broker);
+        await registry.PostAsync(Users, CreateUser("PII", "PII", ["PII"]));
+        await registry.PostAsync(Users, CreateUser("PII", "PIII", ["PII"]));
+
+        Assert.Equal(
+            "Version 1 of the subject 'users-value' encrypts the field 'User.phone'. The newest version, 2, does not.",
+            Assert.Single(await ListAsync(registry)));
+        await registry.PutAsync("/config/users-value", new JsonObject { ["acceptedVersion"] = 2 });
+        Assert.Empty(await ListAsync(registry));
+    }
+
     private static async Task<IEnumerable<string>> ListAsync(RegistryInTest registry)
     {
         await registry.Local.CatchUpAsync();
