@@ -15,11 +15,16 @@ internal static class ForcedCutoverWarnings
                 + "their ids are unknown here, or in rare cases stand for other schemas.";
         }
 
-        var notes = mirror.Rounds.SelectMany(round => round.Notes);
+        var notes = mirror.Rounds.SelectMany(round => round.Notes).ToList();
         if (notes.FirstOrDefault(note => note.Subject == NoteSubjects.OtherTopics) is { } unmirrored)
         {
             yield return $"The source has other topics. {unmirrored.Text} To compute such results again, reset "
                 + "the offsets of their groups.";
+        }
+
+        if (notes.FirstOrDefault(note => note.Subject == NoteSubjects.NodeIds) is { } sharedIds)
+        {
+            yield return sharedIds.Text;
         }
     }
 }

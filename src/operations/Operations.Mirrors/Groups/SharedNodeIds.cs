@@ -35,7 +35,7 @@ internal sealed class SharedNodeIds
 
         var text = $"Both clusters have a node {shared[0]}, so librdkafka may keep its old coordinator. "
             + $"Restart the consumers of these groups when they move: {Diagnostics.Checks.Names(affected)}.";
-        return [new("node ids", text)];
+        return [new(NoteSubjects.NodeIds, text)];
     }
 
     private static IEnumerable<int> ListNodeIds(MilenaClient client) => client.Cluster.View.Brokers.Keys;

@@ -1,3 +1,4 @@
+using Milena.Cli.Mirrors;
 using Milena.Client;
 using Milena.Model;
 using Milena.Operations.Mirrors;
@@ -130,6 +131,11 @@ public sealed class MirroredGroupTests(TwoClusters clusters) : IAsyncLifetime
 
         await clusters.Target.WhenReportedAsync(
             name, MirrorEvents.Groups, status => HasNote(status, $"when they move: {name}."));
+
+        var mirror = (await Target.Admin.DescribeMirrorsAsync()).Single(candidate => candidate.Name == name);
+        Assert.Contains(
+            ForcedCutoverWarnings.Find(mirror),
+            warning => warning.EndsWith($"when they move: {name}.", StringComparison.Ordinal));
     }
 
     [Fact]
