@@ -65,7 +65,7 @@ internal static class DoctorCommand
     private static Option<string?> CreateUrlOption(Service service) => new(service.Option)
     {
         HelpName = "URL",
-        Description = $"the {service.Name} to check too, if no broker runs one",
+        Description = $"the {service.Name} to check too, if it runs on a node without a broker",
     };
 
     private static Uri? ParseUrl(Session session, Option<string?> option) =>
@@ -95,10 +95,9 @@ internal static class DoctorCommand
     {
         if (session.Server.Contains("://", StringComparison.Ordinal))
         {
-            return (await new FactsReader(session.Client, session.Settings.Security, work)
-                .ReadAsync(machine, session.Stopped)
-                .ConfigureAwait(false),
-                null);
+            var remoting =
+                new FactsReader(session.Client, session.Settings.Security, work) { AlwaysAsksServices = true };
+            return (await remoting.ReadAsync(machine, session.Stopped).ConfigureAwait(false), null);
         }
 
         // Use a separate client, because the session's client ends the command when no broker responds.
@@ -110,6 +109,7 @@ internal static class DoctorCommand
         var reader = new FactsReader(client, session.Settings.Security, work)
         {
             Health = new(client.Admin, transport.WhenUnreachable),
+            AlwaysAsksServices = true,
         };
         var reading = reader.ReadAsync(machine, stop.Token);
         if (await Task.WhenAny(reading, unreachable.Task).ConfigureAwait(false) == reading)

@@ -39,6 +39,9 @@ public sealed class FactsReader(MilenaClient client, SecurityOptions? security, 
 
     internal HealthReader Health { get; init; } = new(client.Admin);
 
+    /// <summary>Whether the worker and the SQL server are asked even if brokers report such work too.</summary>
+    internal bool AlwaysAsksServices { get; init; }
+
     /// <exception cref="ClientException">The cluster does not respond, or refuses.</exception>
     public async Task<Facts> ReadAsync(MachineFacts? machine, CancellationToken cancellation = default)
     {
@@ -212,10 +215,11 @@ public sealed class FactsReader(MilenaClient client, SecurityOptions? security, 
         var hosts = brokers.Where(broker => broker.Report is { HasConnectors: true });
         var reported = await _brokers.ListAsync<ConnectorFacts>(hosts, NodeReports.Connectors, Timeout, cancellation)
             .ConfigureAwait(false);
-        if (reported is null && work is not null)
+        if (work is not null && (reported is null || AlwaysAsksServices))
         {
             var connectors = await work.ConnectorsAsync(cancellation).ConfigureAwait(false);
-            return connectors.Select(ConnectorFacts.Of);
+            return connectors.Select(ConnectorFacts.Of)
+                .MergeWith(reported, connector => connector.Name, connector => connector.Condition);
         }
 
         return reported ?? new([]);
@@ -226,10 +230,10 @@ public sealed class FactsReader(MilenaClient client, SecurityOptions? security, 
         var hosts = brokers.Where(broker => broker.Report is { HasQueries: true });
         var reported = await _brokers.ListAsync<QueryFacts>(hosts, NodeReports.Queries, Timeout, cancellation)
             .ConfigureAwait(false);
-        if (reported is null && work is not null)
+        if (work is not null && (reported is null || AlwaysAsksServices))
         {
             var queries = await work.QueriesAsync(cancellation).ConfigureAwait(false);
-            return queries.Select(QueryFacts.Of);
+            return queries.Select(QueryFacts.Of).MergeWith(reported, query => query.Id, query => query.Condition);
         }
 
         return reported ?? new([]);

@@ -14,6 +14,18 @@ public sealed record Listing<T>(IReadOnlyList<T> Items, string? Problem = null)
     internal Listing<T> WithFallbackTo(Listing<T> before) =>
         Problem is null ? this : this with { Items = before.Items };
 
+    /// <summary>Of two items with one name, keeps that in the worse condition, or else the other listing's.</summary>
+    internal Listing<T> MergeWith(Listing<T>? other, Func<T, string> nameOf, Func<T, Condition> conditionOf)
+    {
+        if (other is null)
+        {
+            return this;
+        }
+
+        var worst = other.Items.Concat(Items).GroupBy(nameOf).Select(namesakes => namesakes.MinBy(conditionOf)!);
+        return new([.. worst], other.Problem ?? Problem);
+    }
+
     public Listing<TOther> Select<TOther>(Func<T, TOther> change) => new([.. Items.Select(change)], Problem);
 }
 
