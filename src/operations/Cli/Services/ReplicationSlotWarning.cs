@@ -1,8 +1,9 @@
 using System.Text.Json.Nodes;
+using Milena.Operations.Connectors;
 
 namespace Milena.Cli.Services;
 
-/// <summary>Warns that a PostgreSQL source leaves its slot behind. No task is left that could raise an alert.</summary>
+/// <summary>Warns that a PostgreSQL source leaves its slot behind.</summary>
 internal static class ReplicationSlotWarning
 {
     /// <summary>Call it before the connector is stopped or deleted.</summary>
@@ -21,23 +22,7 @@ internal static class ReplicationSlotWarning
             return [];
         }
 
-        var className = GetSetting(config, "connector.class", "").Split('.')[^1];
-        var keepsSlot = className is "postgresconnector" or "postgres"
-            && GetSetting(config, "snapshot.mode", "initial") != "initial_only"
-            && GetSetting(config, "slot.drop.on.stop", "false") != "true";
-        if (!keepsSlot)
-        {
-            return [];
-        }
-
-        var slot = GetSetting(config, "slot.name", "debezium");
-        return
-        [
-            $"PostgreSQL keeps its log for the slot of '{connector}', until its disk is full. If no connector will "
-            + $"read that slot again, run: SELECT pg_drop_replication_slot('{slot}');",
-        ];
+        var settings = config.AsObject().ToDictionary(setting => setting.Key, setting => setting.Value?.ToString());
+        return ReplicationSlots.DescribeLeftover(connector, settings) is { } warning ? [warning] : [];
     }
-
-    private static string GetSetting(JsonNode config, string name, string fallback) =>
-        config[name]?.ToString().Trim().ToLowerInvariant() ?? fallback;
 }
