@@ -11,7 +11,7 @@ namespace Milena.Host.Membership;
 /// <remarks>
 /// <list type="bullet">
 /// <item>A node without a leader probes the voters and the seed nodes, which so learn its address.</item>
-/// <item>The leader probes fenced observers, so that one with a new disk finds its cluster.</item>
+/// <item>The leader probes fenced brokers, so that one with a new disk finds its cluster.</item>
 /// <item>The survivors of a forced recovery probe the former voters, which then stop.</item>
 /// </list>
 /// </remarks>
@@ -38,14 +38,15 @@ internal sealed partial class QuorumProber : ReceiveActor, IWithTimers
     /// <summary>An ordinary election ends sooner, and needs no probes.</summary>
     private const int QuietTicks = 2;
 
-    private const int TicksBetweenObserverProbes = 8;
-    private const int TicksBetweenProbesInLongOutage = 32;
-
     /// <summary>A node with a new disk can have an old epoch too, until it has found the leader.</summary>
     private const int ProbesBeforeError = 10;
 
     private const int ProbesBetweenErrors = 120;
 
+    /// <summary>
+    /// No caller may back off: it may be the only survivor, and a node with a new disk listens only briefly. See
+    /// <see cref="AddressClaims"/>.
+    /// </summary>
     private static readonly TimeSpan Interval = TimeSpan.FromMilliseconds(500);
 
     private readonly Dependencies _node;
@@ -80,7 +81,7 @@ internal sealed partial class QuorumProber : ReceiveActor, IWithTimers
             _ticksWithoutLeader = 0;
             _results.Clear();
             _node.Configuration.Wait.End();
-            ProbeFencedObservers(status);
+            ProbeFencedBrokers(status);
             return;
         }
 
@@ -89,19 +90,6 @@ internal sealed partial class QuorumProber : ReceiveActor, IWithTimers
         {
             ProbeForLeader(status);
         }
-    }
-
-    /// <remarks>Probes of all observers would add much to the load of a leader that is only slow.</remarks>
-    private bool IsProbeDue(QuorumStatus status)
-    {
-        var isObserver = !status.IsVoter && status.Voters.Count > 0;
-        if (!isObserver)
-        {
-            return true;
-        }
-
-        var isOutageLong = _ticksWithoutLeader > TicksBetweenProbesInLongOutage;
-        return _ticksWithoutLeader % (isOutageLong ? TicksBetweenProbesInLongOutage : TicksBetweenObserverProbes) == 0;
     }
 
     private void ProbeFormerVoters(QuorumStatus status)
@@ -113,19 +101,25 @@ internal sealed partial class QuorumProber : ReceiveActor, IWithTimers
         }
     }
 
-    /// <summary>Voters need no probe, because the leader keeps telling them its epoch.</summary>
-    private void ProbeFencedObservers(QuorumStatus status)
+    /// <summary>
+    /// The leader also keeps telling voters its epoch, but on a slow cluster one such request can wait for long.
+    /// </summary>
+    private void ProbeFencedBrokers(QuorumStatus status)
     {
         if (status.Role != QuorumRole.Leader)
         {
             return;
         }
 
-        var observers = _node.Metadata.Current.Brokers.Values
-            .Where(broker => broker.Fenced && status.Voters.Find(broker.Id) is null);
-        foreach (var broker in observers)
+        var fenced = _node.Metadata.Current.Brokers.Values
+            .Where(broker => broker.Fenced && broker.Id != _node.Configuration.NodeId);
+        foreach (var broker in fenced)
         {
-            if (broker.EndPoint(BrokerEndPoint.ClusterListener) is { } cluster)
+            if (status.Voters.Find(broker.Id) is { } voter)
+            {
+                StartProbe(new Target(_node.Quorum.AddressOf(voter), voter.Key.DirectoryId));
+            }
+            else if (broker.EndPoint(BrokerEndPoint.ClusterListener) is { } cluster)
             {
                 // By convention the quorum listens one port above the cluster.
                 StartProbe(new Target(new QuorumPeer(broker.Id, cluster.Host, (ushort)(cluster.Port + 1))));
@@ -140,11 +134,8 @@ internal sealed partial class QuorumProber : ReceiveActor, IWithTimers
             .Select(voter => new Target(_node.Quorum.AddressOf(voter), voter.Key.DirectoryId))
             .ToList();
         var seeds = _node.Seeds.Select(seed => new Target(seed)).ToList();
-        if (IsProbeDue(status))
-        {
-            voters.ForEach(StartProbe);
-            seeds.ForEach(StartProbe);
-        }
+        voters.ForEach(StartProbe);
+        seeds.ForEach(StartProbe);
 
         var relevant = status.Voters.Count > 0 ? voters : seeds;
         var results = relevant.Where(_results.ContainsKey).Select(target => (target.Peer, _results[target]));
