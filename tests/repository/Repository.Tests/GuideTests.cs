@@ -61,30 +61,14 @@ public sealed class GuideTests(SharedReader shared)
     public void The_first_connector_loads_the_crates_and_SQL_finds_them() => LoadAndQueryCrates(shared.Reader);
 
     [SkippableFact]
-    public void The_examples_of_connectors_bring_data_in_and_out()
-    {
-        Clients.Require("sqlite3", "apt-get install sqlite3");
-        const string Worker = """connect() { milena connect "$@" --worker http://127.0.0.1:8083; }""";
-        string[] expected = ["""{"id":2,"title":"Ulysses","copies":5}""", "Dracula", "1|Alice", "running"];
-        var blocks = Page.Guide("connect/README").Blocks.Select(
-            block => $"{Worker}\n{block.With("milena connect", "connect").Text}").ToList();
-        Assert.Equal(expected.Length, blocks.Count);
-        var reader = shared.Reader;
-        foreach (var (block, printed) in blocks.Zip(expected))
-        {
-            Assert.Contains(printed, reader.Run(block), StringComparison.Ordinal);
-        }
-    }
-
-    [SkippableFact]
-    public async Task A_share_group_takes_the_job_and_is_listed()
+    public async Task A_share_group_takes_the_job_and_then_has_no_lag()
     {
         var page = Page.Guide("develop/share-groups");
         var reader = shared.Reader;
         reader.Run(page.GetSingleBlock("bash", "milena produce"));
         var output = await CSharpProgram.RunAsync(page.GetSingleBlock("csharp", Page.Address).At(reader.Node).Text);
         Assert.Equal("resize a picture" + Environment.NewLine, output);
-        Assert.Matches(@"workers\s+share", reader.Run(page.GetSingleBlock("bash", "milena group list")));
+        reader.RunUntil(page.GetSingleBlock("bash", "milena group describe"), @"(?s)state\s+[Ee]mpty.*lag\s+0");
     }
 
     [Fact]
@@ -144,8 +128,7 @@ public sealed class GuideTests(SharedReader shared)
 
     internal static void LoadAndQueryCrates(ReaderOfGuide reader)
     {
-        var load = GettingStartedPage.GetSingleBlock("bash", "milena connect")
-            .With("connect apply", "connect apply --worker http://127.0.0.1:8083");
+        var load = GettingStartedPage.GetSingleBlock("bash", "milena connect");
         Assert.Contains("""{"fruit":"apple","origin":"Poland","kg":25}""", reader.Run(load), StringComparison.Ordinal);
 
         var statements = GettingStartedPage.GetSingleBlock("sql", "crates");

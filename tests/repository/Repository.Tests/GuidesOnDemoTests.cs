@@ -12,7 +12,6 @@ public sealed class GuidesOnDemoTests
     [SkippableFact]
     public void The_guides_for_connectors_SQL_and_resources_do_not_collide()
     {
-        Clients.Require("curl", "apt-get install curl");
         Clients.Require("sqlite3", "apt-get install sqlite3");
         using var reader = new ReaderOfGuide(
             new CodeBlock("bash", $"milena demo --console-listen 127.0.0.1:{FreePorts.One()}"),
@@ -21,16 +20,7 @@ public sealed class GuidesOnDemoTests
             "sql");
         reader.Node.AwaitOutput("Ctrl+C");
 
-        const string Worker = """connect() { milena connect "$@" --worker http://127.0.0.1:8083; }""";
-        foreach (var block in Page.Guide("connect/README").Blocks)
-        {
-            reader.Run($"{Worker}\n{block.With("milena connect", "connect").Text}");
-        }
-
-        Assert.Contains(
-            "customers-copy",
-            reader.Run(Page.Guide("connect/rest-api").GetSingleBlock("bash", "curl")),
-            StringComparison.Ordinal);
+        ConnectGuideTests.RunFirstConnectors(reader, comparesOutput: false);
 
         SqlGuideTests.Run(reader, SqlGuideTests.SqlOf("README"));
         SqlGuideTests.Run(reader, SqlGuideTests.SqlOf("queries"));

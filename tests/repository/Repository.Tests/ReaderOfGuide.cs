@@ -52,12 +52,16 @@ internal sealed class ReaderOfGuide : IDisposable
                 .. NodeProcess.SmallCoordinators,
                 .. services.SelectMany(service => new[] { $"--{service}-listen", addresses[service] }),
             ]);
-        // The registry and SQL server addresses have no environment variable, so a wrapper passes them as options.
+        // The services' addresses have no environment variable, so a wrapper passes them as options.
         _shell = new GuideShell($$"""
             export MILENA_SERVER={{Node.Address}}
             {{Clients.KcatFunction}}
             milena() {
               case $1 in produce|consume|key|schema) set -- "$@" --registry http://{{_registry}};; sql) set -- "$@" --server http://{{_sql}};; esac
+              case "$*" in
+                'connect preview '*|*' --worker '*) ;;
+                'connect '*) set -- "$@" --worker http://{{_connect}};;
+              esac
               '{{program}}' "$@"
             }
             """);
