@@ -20,9 +20,14 @@ public sealed partial class SetupTests(MilenaFixture milena)
 {
     private MilenaClient Client => milena.Broker.Client;
 
+    /// <remarks>The whole program has top-level statements, so <c>DeveloperGuideTests</c> compiles it.</remarks>
     [Fact]
-    public void Every_example_in_the_guide_appears_in_this_file() =>
-        Assert.Empty(PageExamples.MissingHere("develop/akka-persistence"));
+    public void Every_example_in_the_guide_but_the_whole_program_appears_in_this_file()
+    {
+        var missing = Assert.Single(PageExamples.MissingHere("develop/akka-persistence"));
+
+        Assert.Contains("app.Run();", missing, StringComparison.Ordinal);
+    }
 
     [Fact]
     public async Task One_line_sets_up_a_journal_whose_projection_resumes()
