@@ -1,5 +1,7 @@
+using System.Text.RegularExpressions;
 using Milena.Compatibility.Tests.Conformance;
 using Milena.Compatibility.Tests.Differential;
+using Milena.Repository.Tests.Examples;
 using Milena.Support;
 
 namespace Milena.Repository.Tests;
@@ -7,7 +9,7 @@ namespace Milena.Repository.Tests;
 /// <summary>Runs the examples of the guides in <c>docs/develop</c>.</summary>
 [Trait("Set", "Full")]
 [Collection(SharedReader.Collection)]
-public sealed class DeveloperGuideTests(SharedReader shared)
+public sealed partial class DeveloperGuideTests(SharedReader shared)
 {
     private static readonly Page KafkaClients = Page.Guide("develop/clients");
 
@@ -47,12 +49,20 @@ public sealed class DeveloperGuideTests(SharedReader shared)
     [SkippableFact]
     public void A_topic_with_validation_takes_only_records_with_a_schema()
     {
+        var page = Page.Guide("develop/schemas");
         var reader = shared.Reader;
-        var output = reader.Run(Page.Guide("develop/schemas").GetSingleBlock("bash", "milena schema register"));
+
+        // Other guides may have registered schemas on this node. The page shows the id that a new node gives.
+        var registration = page.GetSingleBlock("bash", "milena schema register");
+        var registered = reader.Run(registration with { Output = null });
+        registration.Output!.Verify(SchemaId().Replace(registered, "1"));
+
+        var output = reader.Run(page.GetSingleBlock("bash", "--value-format schema"));
         Assert.EndsWith("{\"title\":\"Emma\"}\n", output, StringComparison.Ordinal);
-        var failure = Assert.Throws<InvalidOperationException>(
-            () => reader.Run("milena produce books-catalog --value Emma --value-format text"));
-        Assert.Contains("names no schema", failure.Message, StringComparison.Ordinal);
+
+        reader.Run(page.GetSingleBlock("bash", "milena config set"));
+        reader.RunUntil(page.GetSingleBlock("bash", "--value-format text"), "names no schema", exitCode: 1);
+        reader.Run("""milena produce books-catalog --value '{"title": "Ulysses"}' --value-format schema""");
     }
 
     [SkippableFact]
@@ -61,7 +71,10 @@ public sealed class DeveloperGuideTests(SharedReader shared)
         Clients.Require("kcat", "apt-get install kcat");
         var page = Page.Guide("develop/delayed-delivery");
         var reader = shared.Reader;
-        Assert.EndsWith("not shipped yet\n", reader.Run(page.GetSingleBlock("bash", "kcat")), StringComparison.Ordinal);
+        Assert.Contains(
+            "order-6", reader.Run(page.GetSingleBlock("bash", "milena topic schedules")), StringComparison.Ordinal);
+        Assert.Equal("not shipped yet\n", reader.Run(page.GetSingleBlock("bash", "milena consume")));
+        reader.RunUntil(page.GetSingleBlock("bash", "milena produce"), @"milena\.deliver\.after", exitCode: 1);
         Assert.Equal("", await CSharpProgram.RunAsync($"""
             using Milena.Client;
             await using var client = MilenaClient.Connect("{reader.Node.Address}");
@@ -73,12 +86,12 @@ public sealed class DeveloperGuideTests(SharedReader shared)
     public void The_rules_are_registered_and_reject_a_negative_price()
     {
         Clients.Require("curl", "apt-get install curl");
+        Clients.Require("jq", "apt-get install jq");
         var page = Page.Guide("develop/schema-rules");
         var reader = shared.Reader;
-        var failure = Assert.Throws<InvalidOperationException>(
-            () => reader.Run(page.GetSingleBlock("bash", "milena produce")));
-        // The exception also quotes the script, whose comment has only the beginning of this text.
-        Assert.Contains("Rule failed: positive. Expr failed", failure.Message, StringComparison.Ordinal);
+        reader.Run(page.GetSingleBlock("bash", "message.cents"));
+        var produce = page.GetSingleBlock("bash", "milena produce");
+        reader.RunUntil(produce with { Text = $"! {produce.Text}" }, "Rule failed: positive");
         Assert.Contains(
             "\"version\":1", reader.Run(page.GetSingleBlock("bash", "encrypt.kek.name")), StringComparison.Ordinal);
     }
@@ -104,16 +117,21 @@ public sealed class DeveloperGuideTests(SharedReader shared)
         var reader = shared.Reader;
         Assert.EndsWith(
             "{\"amount\":-30}\n{\"amount\":5}\n",
-            reader.Run(page.GetSingleBlock("bash", "milena key")),
+            reader.Run(page.GetSingleBlock("bash", "milena key read")),
             StringComparison.Ordinal);
+        reader.RunUntil(page.GetSingleBlock("bash", "--expect 1"), "has version 2", exitCode: 1);
         Assert.StartsWith(
-            """{"version":3}{"version":3,"records":[{""",
-            reader.Run(page.GetSingleBlock("bash", "curl")),
-            StringComparison.Ordinal);
-        var lines = SqlGuideTests.Run(reader, page.GetSingleBlock("sql", "EXPLAIN"));
-        Assert.Contains(
-            lines, line => line.Contains("Key index lookup on ACCOUNT_EVENTS: 1 key", StringComparison.Ordinal));
-        Assert.Equal(["BALANCE", "95"], lines[^2..]);
+            """{"version":3}""", reader.Run(page.GetSingleBlock("bash", "curl")), StringComparison.Ordinal);
+        Assert.Matches(@"BALANCE\W+95\W", reader.Run(SqlGuideTests.TypeIntoPrompt(page.GetSingleBlock("sql", "SUM"))));
+        reader.RunUntil(page.GetSingleBlock("bash", "EXPLAIN"), "Key index lookup on ACCOUNT_EVENTS: 1 key");
+    }
+
+    [Fact]
+    public void The_program_with_a_persistent_actor_compiles_with_only_its_package()
+    {
+        var program = Page.Guide("develop/akka-persistence").GetSingleBlock("csharp", "app.Run();");
+
+        ExampleCompiler.AssertCompiles([program.Text], ExampleCompiler.ListLibraries("Akka.Persistence"));
     }
 
     /// <returns>The path of the file, in the reader's folder.</returns>
@@ -121,4 +139,7 @@ public sealed class DeveloperGuideTests(SharedReader shared)
         reader.Run(
             $"cat > {file} <<'END'\n{KafkaClients.GetSingleBlock(language, Page.Address).Text}END\nrealpath {file}")
             .TrimEnd();
+
+    [GeneratedRegex(@"^\d+$", RegexOptions.Multiline)]
+    private static partial Regex SchemaId();
 }
