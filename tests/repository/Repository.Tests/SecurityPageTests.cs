@@ -13,7 +13,7 @@ public sealed class SecurityPageTests
     {
         Skip.IfNot(OperatingSystem.IsLinux(), "the page's lines are for the openssl and the shell tools of Linux");
         Clients.Require("openssl", "apt-get install openssl");
-        Assert.Equal(3, Security.Blocks.Count(block => block.Language == "bash"));
+        Assert.Equal(8, Security.Blocks.Count(block => block.Language == "bash"));
         var port = $"{FreePorts.One()}";
         using var shell = new GuideShell();
         using var node = new NodeProcess(shell.Folder)
