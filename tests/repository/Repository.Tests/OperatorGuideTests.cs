@@ -113,7 +113,8 @@ public sealed class OperatorGuideTests(ObjectServer store) : IClassFixture<Objec
             Page.Guide("operate/configuration").GetSingleBlock("bash", "listeners=").With("127.0.0.1:9094", added));
         Assert.Contains(
             $"APPS://{added}", reader.Run("milena config describe broker 1 --output json"), StringComparison.Ordinal);
-        reader.Run(Page.Guide("operate/scaling").GetSingleBlock("bash", "milena.balancer.enable"));
+        var scaling = Page.Guide("operate/scaling");
+        reader.Run(scaling.GetSingleBlock("bash", "milena.balancer.enable"));
 
         reader.Run("milena topic create invoices; milena topic create payments");
         reader.Run("seq 1000 | milena produce invoices; seq 10 | milena produce payments");
@@ -123,6 +124,8 @@ public sealed class OperatorGuideTests(ObjectServer store) : IClassFixture<Objec
         reader.RunUntil(storage.GetSingleBlock("bash", "--by-size"), "(?s)invoices.* ok .*payments.* ok ");
         reader.RunUntil(
             storage.GetSingleBlock("bash", "directories").WithEverywhere("/var/lib/milena", reader.Node.Data), " ok ");
+        reader.Run(storage.GetSingleBlock("bash", "retention.ms"));
+        reader.Run(scaling.GetSingleBlock("bash", "throttled.rate").With("orders", "invoices"));
 
         var monitoring = Page.Guide("operate/monitoring");
         reader.Run(monitoring.GetSingleBlock("bash", "client-metrics"));

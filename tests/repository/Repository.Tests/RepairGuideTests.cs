@@ -77,6 +77,43 @@ public sealed class RepairGuideTests : IDisposable
         shell.RunUntil(healthy, @"(?s)voters\s+1,2,3\s.*unsafe to restart\s+-");
     }
 
+    [SkippableFact]
+    public void A_stray_log_with_later_leader_epochs_returns_through_a_temporary_node()
+    {
+        Skip.IfNot(TestProfile.IsNightly, "It starts a node five times.");
+        var storage = Page.Guide("operate/storage");
+        using var reader = new ReaderOfGuide();
+        var node = reader.Node;
+        reader.Run("milena topic create invoices");
+        // A restart raises the leader epoch above that of a new topic.
+        node.Stop();
+        node.Start();
+        ConfluentClient.ProduceBatches(node.Address, "invoices", Invoices(0, 5));
+        node.Stop();
+        reader.Run($"cd '{node.Data}'; cp -r invoices-0 drafts-0");
+        node.Start();
+        node.AwaitOutput("-stray");
+
+        var address = $"127.0.0.1:{FreePorts.One()}";
+        // The quorum takes the next port.
+        var clusterPort = FreePorts.InARow(2);
+        var folder = reader.Run("pwd").TrimEnd();
+        using var temporary = new NodeProcess(folder) { WorkingDirectory = folder };
+        string[] start = ["bash", "-c", $"exec {FindCommand("milena start").Text}"];
+        temporary.StartCommand(start).Stop();
+        reader.Run(FindCommand("cluster recover").With("/var/lib/milena", node.Data));
+        temporary.StartCommand(start);
+        reader.Run(FindCommand("milena restore"));
+
+        var values = reader.Run("milena consume drafts --from earliest --values-only");
+        Assert.Equal(Invoices(0, 5), values.Split('\n', StringSplitOptions.RemoveEmptyEntries));
+
+        CodeBlock FindCommand(string mark) => storage.GetSingleBlock("bash", mark)
+            .WithEverywhere("127.0.0.1:9192", address)
+            .WithEverywhere("127.0.0.1:4153", $"127.0.0.1:{clusterPort}")
+            .WithEverywhere("127.0.0.1:4154", $"127.0.0.1:{clusterPort + 1}");
+    }
+
     private static IEnumerable<string> Invoices(int first, int count) =>
         Enumerable.Range(first, count).Select(number => $"invoice {number}");
 
