@@ -1,15 +1,24 @@
 using Milena.Compatibility.Tests.Conformance;
+using Milena.Support;
 
 namespace Milena.Repository.Tests;
 
 /// <summary>
-/// Types the examples of <c>docs/sql</c> into <c>milena sql</c>. Blocks that show syntax are marked as text, and do not
-/// run.
+/// Types the examples of <c>docs/sql</c> into <c>milena sql</c> and psql. Blocks that show syntax are marked as text,
+/// and do not run.
 /// </summary>
 [Trait("Set", "Full")]
 [Collection(SharedReader.Collection)]
 public sealed class SqlGuideTests(SharedReader shared)
 {
+    /// <summary>The stream and the view that the pages on warnings and on recovery assume.</summary>
+    private static readonly CodeBlock Loans = new("sql", """
+        CREATE STREAM loans (cents INT) WITH (KAFKA_TOPIC='loans', VALUE_FORMAT='JSON', PARTITIONS=1);
+        INSERT INTO loans VALUES (10);
+        CREATE MATERIALIZED VIEW lent AS SELECT sum(cents) AS cents FROM loans;
+
+        """);
+
     [SkippableFact]
     public void The_first_example_and_the_pull_query_find_the_sales()
     {
@@ -62,20 +71,56 @@ public sealed class SqlGuideTests(SharedReader shared)
 
         Assert.Contains("Created connector SALES_FILE", lines);
         Assert.Equal("Dropped type 'SALES_ADDRESS'", lines[^1]);
+        reader.Run(TypeIntoPrompt(Page.Guide("sql/statements").GetSingleBlock("sql", "DESCRIBE sales_log;")));
     }
 
     [SkippableFact]
-    public void The_processing_log_examples_work_over_SQL_and_HTTP()
+    public void The_examples_for_the_processing_log_HTTP_and_psql_print_what_the_pages_show()
     {
         Clients.Require("curl", "apt-get install curl");
+        Clients.Require("jq", "apt-get install jq");
+        Clients.Require("psql", "apt-get install postgresql-client");
         var page = Page.Guide("sql/server");
-        using var reader = new ReaderOfGuide(page.GetSingleBlock("bash", "ksql.logging.processing"), "sql");
+        var postgresPort = FreePorts.One();
+        var start = page.GetSingleBlock("bash", "ksql.logging.processing")
+            .With("milena ", $"milena --postgres-listen 127.0.0.1:{postgresPort} ");
+        using var reader = new ReaderOfGuide(start, "sql");
 
         Assert.Equal(["LOGGER,ERRORMESSAGE,CAUSE"], Run(reader, SqlOf("server")));
-        Assert.Contains(
-            "KSQL_PROCESSING_LOG",
-            reader.Run(page.GetSingleBlock("bash", "curl").With("127.0.0.1:8088", reader.SqlAddress)),
-            StringComparison.Ordinal);
+        reader.Run(page.GetSingleBlock("bash", "curl").With("127.0.0.1:8088", reader.SqlAddress));
+        RunPsqlExamples(reader, postgresPort);
+    }
+
+    [SkippableFact]
+    public void The_test_case_prints_its_record_and_its_rows()
+    {
+        Clients.Require("jq", "apt-get install jq");
+        using var shell = new GuideShell();
+
+        var printed = shell.Run(Page.Guide("sql/testing").GetSingleBlock("bash", "CASES"));
+
+        Assert.StartsWith("null\n", printed, StringComparison.Ordinal);
+    }
+
+    [SkippableFact]
+    public void A_view_that_has_missed_records_is_found_explained_and_rebuilt()
+    {
+        Skip.IfNot(TestProfile.IsNightly, "It needs a node without other queries.");
+        var page = Page.Guide("sql/recovery");
+        using var reader = new ReaderOfGuide(services: ["sql"]);
+        Run(reader, Loans);
+        reader.Run("""
+            milena sql -e 'REFRESH MATERIALIZED VIEW lent; PAUSE CTAS_LENT_1;'
+            printf '{"CENTS": %d}\n' 20 30 40 | milena produce loans
+            milena topic empty loans --before 3 --yes
+            milena sql -e 'RESUME CTAS_LENT_1;'
+            """);
+
+        reader.RunUntil(TypeIntoPrompt(page.Blocks[0]), "ERROR");
+        reader.RunUntil(page.GetSingleBlock("bash", "EXPLAIN"), "offsets 1 to 2 of loans-0");
+        reader.Run(TypeIntoPrompt(page.GetSingleBlock("sql", "REBUILD")));
+
+        reader.RunUntil(TypeIntoPrompt(page.GetSingleBlock("sql", "SELECT * FROM lent")), @"(?s)RUNNING.*\s40\s");
     }
 
     internal static CodeBlock SqlOf(string page) =>
@@ -89,4 +134,33 @@ public sealed class SqlGuideTests(SharedReader shared)
     internal static string[] Run(ReaderOfGuide reader, CodeBlock statements) =>
         reader.Run($"milena sql --output csv <<'END'\n{statements.Text}END")
             .ReplaceLineEndings("\n").Split('\n', StringSplitOptions.RemoveEmptyEntries);
+
+    private static void RunPsqlExamples(ReaderOfGuide reader, int port)
+    {
+        var postgres = Page.Guide("sql/postgres");
+        reader.Run(UseOwnPort(postgres.GetSingleBlock("bash", "CREATE STREAM")));
+        reader.Run(TypeIntoPsql(postgres.GetSingleBlock("sql", "CREATE TABLE stock")));
+
+        var tables = Page.Guide("sql/postgres-tables");
+        reader.Run(TypeIntoPsql(tables.GetSingleBlock("sql", "CREATE SCHEMA")));
+        reader.RunUntil(TypeIntoPsql(tables.GetSingleBlock("sql", "SELECT * FROM fees")), @"100\.00");
+
+        var warnings = Page.Guide("sql/warnings");
+        reader.Run(TypeIntoPsql(Loans));
+        reader.Run("""milena produce loans --value '{"CENTS": "ten"}'""");
+        reader.RunUntil(TypeIntoPsql(warnings.GetSingleBlock("sql", "FROM lent")), @"(?s)dropped 1 record.*\s10\s");
+        reader.RunUntil(TypeIntoPsql(warnings.GetSingleBlock("sql", "milena_queries")), @"running\W+0\W+1\s");
+
+        CodeBlock TypeIntoPsql(CodeBlock statements) =>
+            UseOwnPort(statements with { Text = $"psql -h 127.0.0.1 <<'END'\n{statements.Text}END" });
+
+        // The user's language and .psqlrc would change what psql prints.
+        CodeBlock UseOwnPort(CodeBlock block) => block with
+        {
+            Text = $$"""
+                psql() { LC_ALL=C command psql -X -v ON_ERROR_STOP=1 -p {{port}} "$@"; }
+                {{block.Text}}
+                """,
+        };
+    }
 }

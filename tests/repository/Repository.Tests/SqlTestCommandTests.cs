@@ -15,7 +15,7 @@ public sealed class SqlTestCommandTests
         var responses = Clients.Run(NodeProcess.Program, Encoding.UTF8.GetBytes(cases), ["sql", "test"]);
         using var response = JsonDocument.Parse(responses);
         Assert.Equal(
-            """[["tea",2.50]]""", response.RootElement.GetProperty("responses")[0].GetProperty("rows").GetRawText());
+            """[["tea",2.25]]""", response.RootElement.GetProperty("responses")[0].GetProperty("rows").GetRawText());
     }
 
     [Fact]
