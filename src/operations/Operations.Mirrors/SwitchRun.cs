@@ -252,7 +252,7 @@ internal sealed class SwitchRun(string id, MirrorLink link, CopierRuns copiers)
                 await OpenForWritesAsync(
                     current,
                     sealedTopics,
-                    topic => $"Cut over with --now. {MirrorGap.Summarize([.. gaps[topic.Name]])}{failure}",
+                    topic => $"It was cut over with --now. {MirrorGap.Summarize([.. gaps[topic.Name]])}{failure}",
                     stopping);
             }
         }
