@@ -81,12 +81,17 @@ public sealed class WorkStateTests(ConsoleFixture browser)
         await UntilAsync("sql -e 'SHOW QUERIES;'", "RUNNING");
         await UntilAsync("connect status", "sink +running");
 
-        // Lose the group coordinator.
+        // Lose the group coordinator. Without cordons, the controller would give its topic three replicas again.
+        await commands.SucceedAsync("config set broker 1 'cordoned.log.dirs=*'");
+        await commands.SucceedAsync("config set broker 3 'cordoned.log.dirs=*'");
+        await WaitUntilOneBrokerTakesReplicasAsync(first);
         await commands.SucceedAsync($"partition reassign {TopicNames.ConsumerOffsets} --brokers 2 --replicas 1");
         await UntilAsync("topic list --internal", $"{TopicNames.ConsumerOffsets} +1 +1 ");
         second.Stop();
         await WaitForStateInAllViewsAsync("unknown", SubjectKind.Connector, SubjectKind.Query, SubjectKind.Group);
         await StartAsync(2);
+        await commands.SucceedAsync("config reset broker 1 cordoned.log.dirs");
+        await commands.SucceedAsync("config reset broker 3 cordoned.log.dirs");
 
         // Lose the node that runs Connect and SQL.
         first.Stop();
@@ -139,6 +144,16 @@ public sealed class WorkStateTests(ConsoleFixture browser)
             sql -e "CREATE STREAM single (v INT) WITH (KAFKA_TOPIC='single', VALUE_FORMAT='JSON');
             CREATE STREAM waits WITH (REPLICAS=3) AS SELECT * FROM single;"
             """);
+    }
+
+    private static async Task WaitUntilOneBrokerTakesReplicasAsync(NodeProcess node)
+    {
+        await using var client = MilenaClient.Connect(node.Address);
+        await Wait.UntilAsync(async () =>
+        {
+            var validation = await client.Admin.CreateTopicsAsync([new NewTopic("pair", 1, 2)], validateOnly: true);
+            return validation.Errors.Values.Any(error => error.Code == ErrorCode.InvalidReplicationFactor);
+        });
     }
 
     private async Task ReadPagesAsync(IEnumerable<string> addresses, string pattern)
