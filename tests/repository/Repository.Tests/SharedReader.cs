@@ -7,9 +7,14 @@ public sealed class SharedReader : ICollectionFixture<SharedReader>, IDisposable
 {
     public const string Collection = "Guides on one node";
 
+    /// <summary>A sink whose session ends on a stalled machine writes its records again, which outputs show.</summary>
+    private static readonly CodeBlock Start = new(
+        "bash",
+        "milena start --set connect.session.timeout.ms=300000 --set connect.consumer.session.timeout.ms=300000");
+
     // Created lazily, because a missing bash can skip a test only from within the test, not from a fixture constructor.
     private readonly Lazy<ReaderOfGuide> _reader =
-        new(() => new ReaderOfGuide(services: ["registry", "rest", "connect", "sql"]));
+        new(() => new ReaderOfGuide(Start, "registry", "rest", "connect", "sql"));
 
     internal ReaderOfGuide Reader => _reader.Value;
 
