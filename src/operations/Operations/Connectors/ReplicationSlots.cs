@@ -15,8 +15,10 @@ internal static class ReplicationSlots
             return null;
         }
 
+        // An administrator pastes the statement, and somebody else may have named the slot.
+        var slot = GetSetting("slot.name", "debezium").Replace("'", "''", StringComparison.Ordinal);
         return $"PostgreSQL keeps its log for the slot of '{connector}', until its disk is full. If no connector will "
-            + $"read that slot again, run: SELECT pg_drop_replication_slot('{GetSetting("slot.name", "debezium")}');";
+            + $"read that slot again, run: SELECT pg_drop_replication_slot('{slot}');";
 
         string GetSetting(string name, string fallback) =>
             settings.GetValueOrDefault(name)?.Trim().ToLowerInvariant() ?? fallback;

@@ -1,11 +1,27 @@
 using Microsoft.AspNetCore.Http;
 using Milena.Commands;
+using Milena.Operations.Connectors;
 using Milena.Support;
 
 namespace Milena.Operations.Tests.Cli;
 
 public sealed class ReplicationSlotWarningTests
 {
+    [Fact]
+    public void A_slots_name_stays_text_in_the_suggested_statement()
+    {
+        var settings = new Dictionary<string, string?>
+        {
+            ["connector.class"] = "PostgresConnector",
+            ["slot.name"] = "a'); drop table orders; --",
+        };
+
+        Assert.EndsWith(
+            "pg_drop_replication_slot('a''); drop table orders; --');",
+            ReplicationSlots.DescribeLeftover("shop", settings),
+            StringComparison.Ordinal);
+    }
+
     private const string Postgres = "io.debezium.connector.postgresql.PostgresConnector";
 
     [Theory]
