@@ -43,17 +43,22 @@ public sealed class MirrorStateTests
         Assert.Equal(ErrorCode.None, Change(("topics", "orders"), ("bootstrap.servers", "source:9092")));
         Assert.Equal(ErrorCode.InvalidConfig, Change((name, value)));
         Assert.Equal(ErrorCode.None, Change((name, value), password));
+    }
 
-        ErrorCode Change(params (string Name, string Value)[] changes) => AlterMirror(
-            MirrorAction.Change,
-            new()
-            {
-                Settings =
-                [
-                    .. changes.Select(
-                        change => new AlterMirrorRequest.Setting { Name = change.Name, Value = change.Value }),
-                ],
-            });
+    [Theory]
+    [InlineData("schemas.url", "https://ada:secret@source:8081", ErrorCode.InvalidConfig)]
+    [InlineData("connect.url", "HTTPS://ada:secret@source:8083", ErrorCode.InvalidConfig)]
+    [InlineData("connect.own.url", "https://ada:secret@target:8083", ErrorCode.InvalidConfig)]
+    [InlineData("schemas.url", "https://source:8081", ErrorCode.None)]
+    [InlineData("schemas.url", "http://ada:secret@source:8081", ErrorCode.None)]
+    public void A_login_in_a_url_is_needed_again_for_a_new_trust_store(string name, string url, ErrorCode expected)
+    {
+        Start();
+        Assert.Equal(ErrorCode.None, Change(("security.protocol", "SSL"), (name, url)));
+        Assert.Equal(ErrorCode.None, Change(("bootstrap.servers", "other:9092")));
+
+        Assert.Equal(expected, Change(("ssl.truststore.location", "other.pem")));
+        Assert.Equal(ErrorCode.None, Change(("ssl.truststore.location", "third.pem"), (name, url)));
     }
 
     [Fact]
@@ -115,6 +120,13 @@ public sealed class MirrorStateTests
             ErrorCode.None,
             AlterMirror(
                 MirrorAction.AddTopics, new() { Topics = [new() { Name = "orders", Partitions = partitions }] }));
+    }
+
+    private ErrorCode Change(params (string Name, string Value)[] changes)
+    {
+        var settings = changes.Select(
+            change => new AlterMirrorRequest.Setting { Name = change.Name, Value = change.Value });
+        return AlterMirror(MirrorAction.Change, new() { Settings = [.. settings] });
     }
 
     private ErrorCode ChangeState(MirroredTopic seen, MirrorState to, List<long>? ends = null) => AlterMirror(
