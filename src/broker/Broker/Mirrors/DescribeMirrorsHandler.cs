@@ -12,11 +12,19 @@ namespace Milena.Broker.Mirrors;
 /// Describes mirrors: their metadata without secrets, the progress of the partitions that this broker leads, and the
 /// status of the mirror supervisors on this node.
 /// </summary>
-public sealed class DescribeMirrorsHandler(BrokerContext broker) : GuardedApiHandler<DescribeMirrorsRequest>(
+public sealed class DescribeMirrorsHandler(BrokerContext broker) : ApiHandler<DescribeMirrorsRequest>(
     ApiKey.DescribeMirrors, new(0, 0), [new(Operation.Describe, ResourceType.Cluster)])
 {
     protected override ValueTask<IResponseMessage?> HandleAsync(RequestContext context, DescribeMirrorsRequest request)
     {
+        // No mirror has the empty name, so such a request gets only the slot, which derives from the public cluster id.
+        // A registry or SQL server needs it whatever its permissions are, or it would give ids that the source has too.
+        var asksOnlyForSlot = request.Mirror == "";
+        if (!asksOnlyForSlot && !context.Allows(Operation.Describe, Resource.Cluster))
+        {
+            return ResponseTo(new DescribeMirrorsResponse { ErrorCode = ErrorCode.ClusterAuthorizationFailed });
+        }
+
         var image = broker.Image;
         var mirrors = image.Mirrors.ByName.Values
             .Where(mirror => request.Mirror is null || request.Mirror == mirror.Name)
@@ -28,9 +36,6 @@ public sealed class DescribeMirrorsHandler(BrokerContext broker) : GuardedApiHan
             IdentitySlot = MirrorIdentities.SlotOf(image) ?? -1,
         });
     }
-
-    protected override IResponseMessage Reject(DescribeMirrorsRequest request, short version, ErrorCode error) =>
-        new DescribeMirrorsResponse { ErrorCode = error };
 
     private static long ToMillisecondsOrUnknown(TimeSpan? time) =>
         time is { } duration ? Math.Max(0, (long)duration.TotalMilliseconds) : -1;

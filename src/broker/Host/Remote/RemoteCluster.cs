@@ -217,7 +217,7 @@ internal sealed partial class RemoteCluster : IClusterAccess, INodeService
         }
         catch (ClientException e) when (e.Code == ErrorCode.ClusterAuthorizationFailed)
         {
-            // Asking again would fill the cluster's audit log with denials.
+            // Brokers before 0.5.0 check a permission. Asking again would fill their audit log with denials.
             _isSlotHidden = true;
             SlotIsHidden(_log);
         }

@@ -21,7 +21,7 @@ internal static class IdentitySlotAdministration
                     return;
                 }
 
-                // No mirror has the empty name, so the response is small.
+                // No mirror has the empty name, so the response is small and needs no permission.
                 var response =
                     await request.RequestAsync(new DescribeMirrorsRequest { Mirror = "" }).ConfigureAwait(false);
                 int? slot = response.IdentitySlot < 0 ? null : response.IdentitySlot;

@@ -151,6 +151,25 @@ public sealed partial class AuthorizationTests
         Assert.True(mismatches.Count == 0, string.Join('\n', mismatches));
     }
 
+    [Theory]
+    [InlineData("", ErrorCode.None)]
+    [InlineData("site", ErrorCode.ClusterAuthorizationFailed)]
+    public async Task Only_the_identity_slot_of_a_mirror_needs_no_permission(string mirror, ErrorCode expected)
+    {
+        var connection = new ClientConnection("test", "PLAINTEXT", "10.0.0.1", default)
+        {
+            Principal = Principal.User("nobody"),
+        };
+        var context = new RequestContext(connection, (short)ApiKey.DescribeMirrors, 0, 1, null);
+        _rules.OverridingAuthorizer = new RuleAuthorizer(
+            () => new Dictionary<Guid, AccessRule>(), ["User:administrator"], allowWithoutRule: false);
+
+        var response = await _broker.Dispatcher
+            .DispatchAsync(context, new DescribeMirrorsRequest { Mirror = mirror }).AsTask().InTime();
+
+        Assert.Equal(expected, Assert.IsType<DescribeMirrorsResponse>(response).ErrorCode);
+    }
+
     private static AccessRule Rule(string right, string user)
     {
         if (right.Split(' ') is not [var operation, var type, var name])
