@@ -37,6 +37,19 @@ internal sealed class LeaderRefresher(ClusterLink cluster, SenderSignal signal, 
         return ended;
     }
 
+    /// <summary>
+    /// Replaces a refresh that has failed with a new one. The cause may have passed since, and a new record must not
+    /// fail with it.
+    /// </summary>
+    public void RepeatIfFailed()
+    {
+        if (_refreshTask is { Exception: not null })
+        {
+            _refreshTask = null;
+            RequestRefresh();
+        }
+    }
+
     public void StartIfDue()
     {
         var isDue = _isRequested || cluster.IsStale;

@@ -95,6 +95,11 @@ internal sealed partial class Sender : IAsyncDisposable
         while (!_stopping.IsCancellationRequested)
         {
             _signal.Reset();
+            if (_activeQueues.Count == 0)
+            {
+                _leaders.RepeatIfFailed();
+            }
+
             ActivateWokenQueues();
             foreach (var queue in _activeQueues)
             {

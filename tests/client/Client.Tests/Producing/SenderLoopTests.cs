@@ -67,6 +67,26 @@ public sealed class SenderLoopTests
     }
 
     [Fact]
+    public async Task A_refresh_that_failed_while_no_record_waited_is_repeated_and_not_reported()
+    {
+        _brokers.OnNonProduceRequest = _ =>
+            Interlocked.Increment(ref _metadataRequests) == 1 ? throw new InvalidOperationException("refused") : null;
+        await using var client = MilenaClient.Connect(_brokers, "model:1", new ClientOptions());
+        var leaders = new LeaderRefresher(client.Cluster, new SenderSignal(), CancellationToken.None);
+        leaders.RequestRefresh();
+
+        await Wait.UntilAsync(() =>
+        {
+            leaders.RepeatIfFailed();
+            leaders.StartIfDue();
+            return client.Cluster.View.Brokers.Count > 0;
+        });
+
+        await leaders.TakeResult();
+        Assert.True(_metadataRequests >= 2);
+    }
+
+    [Fact]
     public async Task The_sender_loop_survives_an_unexpected_exception_and_logs_it()
     {
         RejectInitProducerId(times: 1);
