@@ -145,7 +145,8 @@ public sealed class LocalBroker : IClusterAccess, IOwnBroker
 
     public DeadLetterFailures DeadLetterFailures { get; } = new();
 
-    public bool ReportsForCluster => Quorum.Role == QuorumRole.Leader;
+    /// <remarks>A slow controller keeps its role for a while, although the others may have elected a new one.</remarks>
+    public bool ReportsForCluster => Quorum.Role == QuorumRole.Leader && !HasLostQuorum;
 
     /// <summary>The listeners and the ports that they are actually bound to.</summary>
     public IReadOnlyList<(Listener Listener, int Port)> Bound => _ports?.Listeners?.Bound ?? [];
