@@ -27,6 +27,8 @@ public sealed class ControllerContact(TimeProvider time, FailureTimeouts timeout
     private long _reportedAt = Never;
     private long _inContactSince = Never;
     private long _lastContactAt = Never;
+    private TimeSpan _lastContactAge;
+    private volatile bool _hasLeaseEnded;
     private volatile Committed? _committed;
 
     /// <summary>
@@ -77,9 +79,11 @@ public sealed class ControllerContact(TimeProvider time, FailureTimeouts timeout
     /// Whether this node is the quorum's leader or gets messages directly from it. A leader that only other nodes
     /// report does not count.
     /// </param>
-    public void Observe(bool hasLeaderContact)
+    /// <param name="age">How long ago this node sent the last request that the leader has answered.</param>
+    public void Observe(bool hasLeaderContact, TimeSpan age = default)
     {
         var now = time.GetTimestamp();
+        UpdateLease(hasLeaderContact, age, now);
         var previousReportAt = Interlocked.Exchange(ref _reportedAt, now);
         if (!hasLeaderContact)
         {
@@ -130,13 +134,33 @@ public sealed class ControllerContact(TimeProvider time, FailureTimeouts timeout
         }
     }
 
-    /// <summary>Whether contact has been missing for longer than the controller contact timeout.</summary>
+    /// <summary>
+    /// Whether contact has been missing for longer than the controller contact timeout, or is older than its lease.
+    /// </summary>
     public bool IsLost
     {
         get
         {
             var since = Volatile.Read(ref _missingSince);
-            return since is not NotMissing && time.GetElapsedTime(since) > timeouts.ControllerContact;
+            var isMissingTooLong = since is not NotMissing && time.GetElapsedTime(since) > timeouts.ControllerContact;
+            return isMissingTooLong || _hasLeaseEnded;
+        }
+    }
+
+    /// <summary>
+    /// After a late response or a pause of the process, the controller may have fenced this broker although contact has
+    /// not been missing for long.
+    /// </summary>
+    private void UpdateLease(bool hasLeaderContact, TimeSpan age, long now)
+    {
+        if (hasLeaderContact)
+        {
+            _lastContactAge = age;
+            _hasLeaseEnded = age > timeouts.ContactLease;
+        }
+        else if (Volatile.Read(ref _lastContactAt) is var lastContactAt and not Never)
+        {
+            _hasLeaseEnded = _lastContactAge + time.GetElapsedTime(lastContactAt, now) > timeouts.ContactLease;
         }
     }
 

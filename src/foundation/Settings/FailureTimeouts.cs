@@ -56,6 +56,7 @@ public sealed class FailureTimeouts
         var sessionMs = ReadClampedMs(sessionName, minSessionMs, minSessionMs, Math.Max(minSessionMs, MaxMs));
         Session = Ms(sessionMs);
         ControllerContact = Ms(isLengthened ? sessionMs - detectionMs : maxElectionLength);
+        ContactLease = isLengthened ? Ms(sessionMs - (MarginMs / 2)) : null;
     }
 
     public static FailureTimeouts Default { get; } = new(StaticSettings.Defaults);
@@ -83,6 +84,12 @@ public sealed class FailureTimeouts
 
     /// <summary>How long a broker keeps accepting records after it has lost contact with the quorum leader.</summary>
     public TimeSpan ControllerContact { get; }
+
+    /// <summary>
+    /// How long a broker accepts records after sending a fetch that the quorum leader has answered. Null with the
+    /// built-in timeouts, whose <see cref="Session"/> is too short for that on a busy machine.
+    /// </summary>
+    public TimeSpan? ContactLease { get; }
 
     /// <summary>A warning for each setting whose configured value was clamped.</summary>
     public IReadOnlyList<string> Corrections => _corrections;

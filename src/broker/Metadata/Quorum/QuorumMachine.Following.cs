@@ -14,6 +14,7 @@ public sealed partial class QuorumMachine
     private long _lastContactMs;
     private long _contactEndsMs;
     private long _fetchSentMs;
+    private long _answeredFetchSentMs;
     private long? _caughtUpMs;
 
     /// <summary>
@@ -24,6 +25,13 @@ public sealed partial class QuorumMachine
         Role == QuorumRole.Leader && HasCommittedInEpoch
             ? GetMajorityFetchMs(nowMs)
             : _caughtUpMs;
+
+    /// <summary>
+    /// How long ago a follower sent the last fetch that its leader has answered; 0 in other roles. A response shows
+    /// only that the leader heard from this node back then, however late it arrives.
+    /// </summary>
+    public long GetContactAgeMs(long nowMs) =>
+        Role == QuorumRole.Follower && _hasFetchedFromLeader ? nowMs - _answeredFetchSentMs : 0;
 
     /// <summary>
     /// Whether a record of the current epoch is committed. Until then, a new leader's high watermark may lag behind its
@@ -58,6 +66,7 @@ public sealed partial class QuorumMachine
     private void OnLeaderContact()
     {
         _hasFetchedFromLeader = true;
+        _answeredFetchSentMs = _fetchSentMs;
         RestartFetchTimeout();
     }
 

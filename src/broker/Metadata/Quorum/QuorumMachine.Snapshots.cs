@@ -155,6 +155,7 @@ public sealed partial class QuorumMachine
     {
         if (IsElectionStateDurable && _fetchSnapshotSlot.IsDue(_now))
         {
+            _fetchSentMs = _now;
             SendRequest(_fetchSnapshotSlot, _leader!.Value,
                 QuorumMessages.FetchSnapshot(
                     _self.ClusterId, _self.Key, Epoch, _incoming!.Id, _incoming.Position, _settings));

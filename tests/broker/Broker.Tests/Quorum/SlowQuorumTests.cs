@@ -208,6 +208,19 @@ public sealed class SlowQuorumTests
         Assert.Contains(observer.TakeSends<FetchRequest>(), send => send.To.Id == 3);
     }
 
+    [Theory]
+    [InlineData(250)]
+    [InlineData(4000)]
+    public void The_age_of_a_contact_counts_from_the_sending_of_the_fetch(int afterMs)
+    {
+        var replica = FollowSlowLeader();
+
+        RespondToFetches(replica, count: 1, afterMs);
+
+        Assert.True(replica.HasLeaderContact);
+        Assert.Equal(afterMs, replica.Machine.GetContactAgeMs(replica.NowMs));
+    }
+
     [Fact]
     public void An_observer_on_a_slow_link_gets_contact_although_its_first_response_is_too_old()
     {

@@ -1,5 +1,6 @@
 using Microsoft.Extensions.Time.Testing;
 using Milena.Replication;
+using Milena.Settings;
 
 namespace Milena.Broker.Tests.Replication;
 
@@ -71,6 +72,47 @@ public sealed class ControllerContactTests
         Assert.False(_contact.IsRecent);
         ObserveContact(true, times: 2);
         Assert.True(_contact.IsRecent);
+    }
+
+    [Theory]
+    [InlineData(5200, false)]
+    [InlineData(8600, true)]
+    public void With_a_raised_session_a_response_counts_only_if_the_broker_cannot_be_fenced_yet(int ageMs, bool isLost)
+    {
+        var contact = CreateContactWithSessionOfNineSeconds();
+
+        contact.Observe(hasLeaderContact: true, TimeSpan.FromMilliseconds(ageMs));
+
+        Assert.Equal(isLost, contact.IsLost);
+        contact.Observe(hasLeaderContact: true, TimeSpan.Zero);
+        Assert.False(contact.IsLost);
+    }
+
+    [Theory]
+    [InlineData(5, false)]
+    [InlineData(6, true)]
+    public void With_a_raised_session_a_pause_of_the_process_counts_as_missing_contact(int pauseSeconds, bool isLost)
+    {
+        var contact = CreateContactWithSessionOfNineSeconds();
+        contact.Observe(hasLeaderContact: true, TimeSpan.FromSeconds(3));
+        _clock.Advance(TimeSpan.FromSeconds(pauseSeconds));
+
+        contact.Observe(hasLeaderContact: false);
+
+        Assert.Equal(isLost, contact.IsLost);
+    }
+
+    [Fact]
+    public void With_the_built_in_timeouts_a_slow_controller_stops_no_writes()
+    {
+        _contact.Observe(hasLeaderContact: true, TimeSpan.FromSeconds(5));
+        Assert.False(_contact.IsLost);
+    }
+
+    private ControllerContact CreateContactWithSessionOfNineSeconds()
+    {
+        var settings = new Dictionary<string, string> { ["broker.session.timeout.ms"] = "9000" };
+        return new ControllerContact(_clock, new FailureTimeouts(new StaticSettings(settings)));
     }
 
     private void ObserveContact(bool hasLeaderContact, int times)

@@ -34,6 +34,9 @@ public sealed record QuorumStatus(
     /// <summary>The log is damaged, so this replica cannot lead until it has copied the lost records.</summary>
     public bool HasLostRecords { get; init; }
 
+    /// <inheritdoc cref="QuorumMachine.GetContactAgeMs"/>
+    public TimeSpan ContactAge { get; init; }
+
     /// <inheritdoc cref="QuorumMachine.CaughtUpMs"/>
     public long? CaughtUpMs { get; init; }
 
