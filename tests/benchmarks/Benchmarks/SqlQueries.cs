@@ -14,7 +14,10 @@ internal static class SqlQueries
     private const int Keys = 1000;
     private const int PerSecond = 1000;
 
-    private static readonly TimeSpan WarmUp = TimeSpan.FromSeconds(10);
+    /// <summary>A cold server falls behind, and would close the connections beyond its limit.</summary>
+    private const int MaxInFlight = 100;
+
+    private static readonly TimeSpan WarmUp = TimeSpan.FromSeconds(30);
     private static readonly TimeSpan MeasurementDuration = TimeSpan.FromSeconds(12);
 
     /// <param name="server">The address of <c>milena</c> or ksqlDB.</param>
@@ -38,15 +41,16 @@ internal static class SqlQueries
                 $"{times.Length} answers: p50 {times[times.Length / 2]:F1} ms, p99 {times[times.Length * 99 / 100]:F1} ms"));
     }
 
-    /// <summary>Queries do not wait for the responses to earlier ones.</summary>
+    /// <summary>Queries are due whatever earlier ones take. A query's latency includes its wait for a slot.</summary>
     private static async Task<double[]> QueryAsync(SqlClient client, TimeSpan time)
     {
+        using var slots = new SemaphoreSlim(MaxInFlight);
         var responses = new List<Task<double>>();
         for (var began = Stopwatch.GetTimestamp(); Stopwatch.GetElapsedTime(began) < time;)
         {
             while (responses.Count < Stopwatch.GetElapsedTime(began).TotalSeconds * PerSecond)
             {
-                responses.Add(QueryAsync(client));
+                responses.Add(QueryAsync(client, slots));
             }
 
             await Task.Delay(1);
@@ -55,12 +59,20 @@ internal static class SqlQueries
         return [.. (await Task.WhenAll(responses)).Order()];
     }
 
-    private static async Task<double> QueryAsync(SqlClient client)
+    private static async Task<double> QueryAsync(SqlClient client, SemaphoreSlim slots)
     {
         var sentAt = Stopwatch.GetTimestamp();
-        await foreach (var _ in client.QueryAsync(
-            $"SELECT * FROM questions_counted WHERE id = {$"k{Random.Shared.Next(Keys)}"};"))
+        await slots.WaitAsync();
+        try
         {
+            var key = $"k{Random.Shared.Next(Keys)}";
+            await foreach (var _ in client.QueryAsync($"SELECT * FROM questions_counted WHERE id = {key};"))
+            {
+            }
+        }
+        finally
+        {
+            slots.Release();
         }
 
         return Stopwatch.GetElapsedTime(sentAt).TotalMilliseconds;
