@@ -1,4 +1,5 @@
 using Milena.Compatibility.Tests.Conformance;
+using Milena.Repository.Tests.Examples;
 using Milena.Support;
 
 namespace Milena.Repository.Tests;
@@ -100,6 +101,29 @@ public sealed class SqlGuideTests(SharedReader shared)
         var printed = shell.Run(Page.Guide("sql/testing").GetSingleBlock("bash", "CASES"));
 
         Assert.StartsWith("null\n", printed, StringComparison.Ordinal);
+    }
+
+    [SkippableFact]
+    public void A_node_calls_the_custom_function_of_the_guide()
+    {
+        Skip.IfNot(TestProfile.IsNightly, "It needs a node of its own.");
+        var page = Page.Guide("sql/custom-functions");
+        using var shell = new GuideShell();
+        var folder = shell.Run(new CodeBlock("bash", "pwd")).TrimEnd();
+        var library = ExampleCompiler
+            .AssertCompiles([page.GetSingleBlock("csharp", "Initials").Text], ExampleCompiler.ListLibraries("Sql.Api"));
+        using (var file = File.Create(Path.Combine(folder, $"{library.AssemblyName}.dll")))
+        {
+            Assert.True(library.Emit(file).Success);
+        }
+
+        var start = page.GetSingleBlock("bash", "ksql.extension.dir").Lines.Last().Command;
+        using var reader = new ReaderOfGuide(new CodeBlock("bash", start).With("=ext", $"={folder}"), "sql");
+        reader.Run(TypeIntoPrompt(page.GetSingleBlock("sql", "CREATE STREAM people")));
+
+        var printed = reader.Run(TypeIntoPrompt(page.GetSingleBlock("sql", "INSERT INTO")));
+
+        Assert.Matches(@"grace hopper\W+gh\W", printed);
     }
 
     [SkippableFact]

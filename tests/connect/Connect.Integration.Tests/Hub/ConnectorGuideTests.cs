@@ -29,7 +29,9 @@ public sealed partial class ConnectorGuideTests : IDisposable
             .Matches(page)
             .Select(match => (Language: match.Groups[1].Value, Text: match.Groups[2].Value))
             .ToList();
-        Assert.Equal(["bash", "csharp", "json", "bash", "bash"], blocks.Select(block => block.Language));
+        Assert.Equal(["bash", "csharp", "json", "bash", "output", "bash"], blocks.Select(block => block.Language));
+        var shownPreview = blocks.Single(block => block.Language == "output");
+        blocks.Remove(shownPreview);
         await PublishApiToLocalFeedAsync();
         _folder = _root;
         var printed = new Dictionary<string, string>();
@@ -75,12 +77,7 @@ public sealed partial class ConnectorGuideTests : IDisposable
             }
         }
 
-        Assert.Equal(
-            [
-                .. Enumerable.Range(1, 10)
-                    .Select(count => $$"""{"topic":"greetings","key":null,"value":"hello {{count}}"}"""),
-            ],
-            printed["milena connect preview"].Split('\n', StringSplitOptions.RemoveEmptyEntries));
+        Assert.Equal(shownPreview.Text, printed["milena connect preview"]);
         Assert.Contains(
             "source Shop.Greetings.GreetingSource", printed["milena connect install"], StringComparison.Ordinal);
         Assert.Equal("\"hello 1\"", await ReadFirstAsync(node.Address, "greetings"));

@@ -21,7 +21,7 @@ public sealed partial class UserFunctionExampleTests(BrokerFixture broker) : ICl
         FunctionBuild.Compile(folder, "Shop.Functions", blocks["csharp"].Single());
         await using var sql = await SqlInTest.StartAsync(
             broker, nameof(UserFunctionExampleTests), SqlInTest.Defaults with { ExtensionFolder = folder });
-        await sql.RunAsync(blocks["sql"].Single());
+        await sql.RunAsync(blocks["sql"].First());
         await sql.RunAsync(
             "INSERT INTO people VALUES ('ada lovelace', 1.5); INSERT INTO people VALUES ('ada lovelace', 4.0);");
         await sql.WhenRowsAsync("SELECT * FROM short;", """["al"]""", """["al"]""");
