@@ -27,8 +27,7 @@ public sealed class ControllerContact(TimeProvider time, FailureTimeouts timeout
     private long _reportedAt = Never;
     private long _inContactSince = Never;
     private long _lastContactAt = Never;
-    private TimeSpan _lastContactAge;
-    private volatile bool _hasLeaseEnded;
+    private long _leaseStartedAt = Never;
     private volatile Committed? _committed;
 
     /// <summary>
@@ -79,11 +78,12 @@ public sealed class ControllerContact(TimeProvider time, FailureTimeouts timeout
     /// Whether this node is the quorum's leader or gets messages directly from it. A leader that only other nodes
     /// report does not count.
     /// </param>
-    /// <param name="age">How long ago this node sent the last request that the leader has answered.</param>
-    public void Observe(bool hasLeaderContact, TimeSpan age = default)
+    /// <param name="ageMs">
+    /// How long ago the quorum last heard from this node for certain; null if no other node can fence it.
+    /// </param>
+    public void Observe(bool hasLeaderContact, long? ageMs = null)
     {
         var now = time.GetTimestamp();
-        UpdateLease(hasLeaderContact, age, now);
         var previousReportAt = Interlocked.Exchange(ref _reportedAt, now);
         if (!hasLeaderContact)
         {
@@ -92,6 +92,8 @@ public sealed class ControllerContact(TimeProvider time, FailureTimeouts timeout
             return;
         }
 
+        var ticksPerMs = time.TimestampFrequency / 1000;
+        Volatile.Write(ref _leaseStartedAt, ageMs is { } age ? now - (age * ticksPerMs) : Never);
         Volatile.Write(ref _missingSince, NotMissing);
         var hasStalled = previousReportAt != Never && time.GetElapsedTime(previousReportAt, now) > _window;
         if (hasStalled || Volatile.Read(ref _inContactSince) == Never)
@@ -143,7 +145,7 @@ public sealed class ControllerContact(TimeProvider time, FailureTimeouts timeout
         {
             var since = Volatile.Read(ref _missingSince);
             var isMissingTooLong = since is not NotMissing && time.GetElapsedTime(since) > timeouts.ControllerContact;
-            return isMissingTooLong || _hasLeaseEnded;
+            return isMissingTooLong || HasLeaseEnded;
         }
     }
 
@@ -151,16 +153,12 @@ public sealed class ControllerContact(TimeProvider time, FailureTimeouts timeout
     /// After a late response or a pause of the process, the controller may have fenced this broker although contact has
     /// not been missing for long.
     /// </summary>
-    private void UpdateLease(bool hasLeaderContact, TimeSpan age, long now)
+    private bool HasLeaseEnded
     {
-        if (hasLeaderContact)
+        get
         {
-            _lastContactAge = age;
-            _hasLeaseEnded = age > timeouts.ContactLease;
-        }
-        else if (Volatile.Read(ref _lastContactAt) is var lastContactAt and not Never)
-        {
-            _hasLeaseEnded = _lastContactAge + time.GetElapsedTime(lastContactAt, now) > timeouts.ContactLease;
+            var startedAt = Volatile.Read(ref _leaseStartedAt);
+            return timeouts.ContactLease is { } lease && startedAt != Never && time.GetElapsedTime(startedAt) > lease;
         }
     }
 

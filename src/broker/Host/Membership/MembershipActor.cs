@@ -248,7 +248,7 @@ public sealed class MembershipActor : ReceiveActor, IWithTimers
             _node.Contact.ObserveCommitted(status.HighWatermark, now - (ageMs * ticksPerMs));
         }
 
-        _node.Contact.Observe(status.HasLeaderContact, status.ContactAge);
+        _node.Contact.Observe(status.HasLeaderContact, status.ContactAgeMs);
     }
 
     /// <summary>A node that does not lead downs unreachable members only while the leader waits to join.</summary>

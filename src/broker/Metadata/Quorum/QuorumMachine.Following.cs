@@ -27,11 +27,15 @@ public sealed partial class QuorumMachine
             : _caughtUpMs;
 
     /// <summary>
-    /// How long ago a follower sent the last fetch that its leader has answered; 0 in other roles. A response shows
-    /// only that the leader heard from this node back then, however late it arrives.
+    /// How long ago the quorum last heard from this replica for certain. A response shows only that the leader got the
+    /// fetch, however late it arrives. Null without contact, and for the only voter, which no other node can replace.
     /// </summary>
-    public long GetContactAgeMs(long nowMs) =>
-        Role == QuorumRole.Follower && _hasFetchedFromLeader ? nowMs - _answeredFetchSentMs : 0;
+    public long? GetContactAgeMs(long nowMs) => Role switch
+    {
+        QuorumRole.Follower when _hasFetchedFromLeader => nowMs - _answeredFetchSentMs,
+        QuorumRole.Leader when OtherVoters.Any() && HasLeaderContactAt(nowMs) => nowMs - GetMajorityFetchMs(nowMs),
+        _ => null,
+    };
 
     /// <summary>
     /// Whether a record of the current epoch is committed. Until then, a new leader's high watermark may lag behind its

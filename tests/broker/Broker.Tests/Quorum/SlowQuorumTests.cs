@@ -222,6 +222,13 @@ public sealed class SlowQuorumTests
     }
 
     [Fact]
+    public void The_age_of_a_leaders_contact_counts_from_its_majoritys_last_fetch()
+    {
+        var leader = new MachineFixture().LeadAndCommit();
+        Assert.Equal(500, leader.Machine.GetContactAgeMs(leader.NowMs + 500));
+    }
+
+    [Fact]
     public void An_observer_on_a_slow_link_gets_contact_although_its_first_response_is_too_old()
     {
         var observer = new MachineFixture(voters: 0, settings: new() { FetchTimeoutMs = 4000 }).Follow();

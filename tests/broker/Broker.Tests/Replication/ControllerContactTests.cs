@@ -81,23 +81,23 @@ public sealed class ControllerContactTests
     {
         var contact = CreateContactWithSessionOfNineSeconds();
 
-        contact.Observe(hasLeaderContact: true, TimeSpan.FromMilliseconds(ageMs));
+        contact.Observe(hasLeaderContact: true, ageMs);
 
         Assert.Equal(isLost, contact.IsLost);
-        contact.Observe(hasLeaderContact: true, TimeSpan.Zero);
+        contact.Observe(hasLeaderContact: true, ageMs: 0);
         Assert.False(contact.IsLost);
     }
 
     [Theory]
-    [InlineData(5, false)]
-    [InlineData(6, true)]
-    public void With_a_raised_session_a_pause_of_the_process_counts_as_missing_contact(int pauseSeconds, bool isLost)
+    [InlineData(3000L, 5, false)]
+    [InlineData(3000L, 6, true)]
+    [InlineData(null, 60, false)]
+    public void With_a_raised_session_a_pause_of_the_process_can_end_the_lease(long? ageMs, int seconds, bool isLost)
     {
         var contact = CreateContactWithSessionOfNineSeconds();
-        contact.Observe(hasLeaderContact: true, TimeSpan.FromSeconds(3));
-        _clock.Advance(TimeSpan.FromSeconds(pauseSeconds));
+        contact.Observe(hasLeaderContact: true, ageMs);
 
-        contact.Observe(hasLeaderContact: false);
+        _clock.Advance(TimeSpan.FromSeconds(seconds));
 
         Assert.Equal(isLost, contact.IsLost);
     }
@@ -105,7 +105,7 @@ public sealed class ControllerContactTests
     [Fact]
     public void With_the_built_in_timeouts_a_slow_controller_stops_no_writes()
     {
-        _contact.Observe(hasLeaderContact: true, TimeSpan.FromSeconds(5));
+        _contact.Observe(hasLeaderContact: true, ageMs: 5000);
         Assert.False(_contact.IsLost);
     }
 

@@ -35,7 +35,7 @@ public sealed record QuorumStatus(
     public bool HasLostRecords { get; init; }
 
     /// <inheritdoc cref="QuorumMachine.GetContactAgeMs"/>
-    public TimeSpan ContactAge { get; init; }
+    public long? ContactAgeMs { get; init; }
 
     /// <inheritdoc cref="QuorumMachine.CaughtUpMs"/>
     public long? CaughtUpMs { get; init; }

@@ -130,7 +130,7 @@ public sealed class ReplicatedMetadataLog : IMetadataLog
                     replicas)
                 {
                     HasLostRecords = machine.Log.Lost is not null,
-                    ContactAge = TimeSpan.FromMilliseconds(machine.GetContactAgeMs(now)),
+                    ContactAgeMs = machine.GetContactAgeMs(now),
                     CaughtUpMs = machine.CaughtUpMs(now),
                     TimeoutExtensionMs = machine.TimeoutExtensionMs,
                     Replaced = machine.Role == QuorumRole.Leader

@@ -87,7 +87,7 @@ internal sealed class ModelledMembership(
             contact.ObserveCommitted(status.HighWatermark, process.Clock.GetTimestamp() - age.Ticks);
         }
 
-        contact.Observe(status.HasLeaderContact, status.ContactAge);
+        contact.Observe(status.HasLeaderContact, status.ContactAgeMs);
         var isLeader = status.LeaderId == NodeId;
         remoting.SetRemoteController(isLeader ? null : status.LeaderId);
         if (isLeader && status.HasLeaderContact)
