@@ -25,6 +25,16 @@ public sealed class BrokerSimulationTests
             replayed.Output.Split(Environment.NewLine, StringSplitOptions.RemoveEmptyEntries));
     }
 
+    [Fact]
+    public async Task A_replaced_leader_acknowledges_no_write_when_it_returns()
+    {
+        var seeds = TestProfile.Seeds(usual: 8, nightly: 120).Select(seed => $"{seed}");
+
+        var result = await RunSimulatorAsync([SimulatorProgram.ReplacedLeaderOption, .. seeds]);
+
+        Assert.True(result.ExitCode == 0, result.Text);
+    }
+
     [Theory]
     [InlineData(SimulatorProgram.RealTimerOption, "Simulated code started a real timer.")]
     [InlineData(SimulatorProgram.RealThreadOption, "Simulated code started the real thread 'escaped'.")]

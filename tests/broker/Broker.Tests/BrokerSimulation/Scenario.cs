@@ -1,7 +1,7 @@
 namespace Milena.Broker.Tests.BrokerSimulation;
 
 /// <summary>One run: starts a cluster and its workloads, injects faults, and checks the recovered cluster.</summary>
-internal sealed class Scenario(SimulationLoop loop)
+internal sealed class Scenario(SimulationLoop loop) : IScenario
 {
     private static readonly TimeSpan WarmUp = TimeSpan.FromSeconds(2);
     private static readonly TimeSpan FaultPeriod = TimeSpan.FromSeconds(40);

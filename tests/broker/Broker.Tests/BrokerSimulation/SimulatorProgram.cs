@@ -10,11 +10,12 @@ internal static class SimulatorProgram
     public const string TraceOption = "--trace";
     public const string StepsOption = "--steps";
     public const string ScaleOption = "--scale";
+    public const string ReplacedLeaderOption = "--replaced-leader";
     public const string RealTimerOption = "--start-real-timer";
     public const string RealThreadOption = "--start-real-thread";
 
     private static readonly string[] Options =
-        [TraceOption, StepsOption, ScaleOption, RealTimerOption, RealThreadOption];
+        [TraceOption, StepsOption, ScaleOption, ReplacedLeaderOption, RealTimerOption, RealThreadOption];
 
     /// <summary>Real time. No step takes nearly as long, even on a busy machine.</summary>
     private static readonly TimeSpan MaxStepDuration = TimeSpan.FromMinutes(1);
@@ -36,6 +37,7 @@ internal static class SimulatorProgram
         {
             Console.Error.WriteLine($"usage: dotnet {AssemblyPath} SEED|FIRST-LAST... [{TraceOption}|{StepsOption}]");
             Console.Error.WriteLine($"       dotnet {AssemblyPath} {ScaleOption} BROKERS... [{TraceOption}]");
+            Console.Error.WriteLine($"       dotnet {AssemblyPath} {ReplacedLeaderOption} SEED... [{TraceOption}]");
             return 2;
         }
 
@@ -45,7 +47,8 @@ internal static class SimulatorProgram
         {
             var loop = SimulationLoop.Running!;
             var failure = $"{loop.CurrentProcess} blocks the simulation's thread, or spins without an end.";
-            PrintFailure(loop, failure, options.Contains(ScaleOption) ? string.Join(' ', arguments) : $"{loop.Seed}");
+            var replay = options.Contains(ScaleOption) ? string.Join(' ', arguments) : FormatSeed(loop.Seed, options);
+            PrintFailure(loop, failure, replay);
             return 1;
         }
 
@@ -110,7 +113,8 @@ internal static class SimulatorProgram
         // Print the seed first, because a broken invariant of the broker ends the process.
         Console.Write($"seed {seed}: ");
         var loop = new SimulationLoop(seed, ParseTraceLevel(options));
-        var scenario = new Scenario(loop);
+        IScenario scenario =
+            options.Contains(ReplacedLeaderOption) ? new ReplacedLeaderScenario(loop) : new Scenario(loop);
         loop.World.Post(() => EscapeIfAsked(options));
         loop.Run(scenario.RunAsync);
         Console.WriteLine(
@@ -118,11 +122,14 @@ internal static class SimulatorProgram
             + $"{loop.Now.TotalSeconds:0} s, {scenario.FaultCount} faults");
         if (loop.Failure is { } failure)
         {
-            PrintFailure(loop, failure, $"{seed}");
+            PrintFailure(loop, failure, FormatSeed(seed, options));
         }
 
         return loop.Failure is null;
     }
+
+    private static string FormatSeed(int seed, List<string> options) =>
+        options.Contains(ReplacedLeaderOption) ? $"{ReplacedLeaderOption} {seed}" : $"{seed}";
 
     /// <summary>For the tests of <see cref="EscapeDetector"/>.</summary>
     private static void EscapeIfAsked(List<string> options)
