@@ -1,3 +1,5 @@
+using Milena.Metadata.Image;
+using Milena.Metadata.Quorum;
 using Milena.Settings;
 
 namespace Milena.Replication;
@@ -9,9 +11,10 @@ namespace Milena.Replication;
 /// <remarks>
 /// A broker without contact takes no new records and fails the waiting appends. Clients then look for the leader,
 /// instead of waiting until their timeout for a broker that cannot commit. Committed records are still served,
-/// except to share groups. Thread-safe.
+/// except to share groups. After a silence in which the broker may have been fenced, contact counts again only once it
+/// has applied the metadata that it missed. One thread at a time may observe, and any thread may read.
 /// </remarks>
-public sealed class ControllerContact(TimeProvider time, FailureTimeouts timeouts)
+public sealed class ControllerContact(MetadataStore metadata, TimeProvider time, FailureTimeouts timeouts)
 {
     private const long NotMissing = long.MinValue;
     private const long Never = long.MinValue;
@@ -28,6 +31,8 @@ public sealed class ControllerContact(TimeProvider time, FailureTimeouts timeout
     private long _inContactSince = Never;
     private long _lastContactAt = Never;
     private long _leaseStartedAt = Never;
+    private long _heardByQuorumAt = Never;
+    private bool _mustCatchUp;
     private volatile Committed? _committed;
 
     /// <summary>
@@ -35,22 +40,17 @@ public sealed class ControllerContact(TimeProvider time, FailureTimeouts timeout
     /// </summary>
     private volatile Committed? _earlierCommitted;
 
-    public ControllerContact(TimeProvider time)
-        : this(time, FailureTimeouts.Default)
-    {
-    }
+    /// <summary>
+    /// The high watermark when contact returned. Later reports do not replace it, because the broker might
+    /// never reach a target that keeps moving.
+    /// </summary>
+    private long? _catchUpTarget;
+
+    /// <summary>Whether the last observation found no contact, or missed metadata that is not applied yet.</summary>
+    public bool IsInterrupted => Volatile.Read(ref _missingSince) != NotMissing;
 
     /// <summary>How long a broker that <see cref="IsCurrent"/> may have been replaced without knowing it.</summary>
     internal TimeSpan Window => _window;
-
-    /// <summary>Reports the end offset of the committed metadata as of a timestamp.</summary>
-    /// <remarks>Call it as often as <see cref="Observe"/>.</remarks>
-    public void ObserveCommitted(long endOffset, long timestamp)
-    {
-        var report = new Committed(endOffset, timestamp);
-        _earlierCommitted = _committed;
-        _committed = report;
-    }
 
     /// <summary>
     /// Whether the metadata applied up to <paramref name="appliedEnd"/> includes everything that was committed one
@@ -73,42 +73,31 @@ public sealed class ControllerContact(TimeProvider time, FailureTimeouts timeout
             report is not null && appliedEnd >= report.EndOffset && time.GetElapsedTime(report.Timestamp) < _window;
     }
 
-    /// <summary>Reports the current state of the contact. Call it several times a second.</summary>
-    /// <param name="hasLeaderContact">
-    /// Whether this node is the quorum's leader or gets messages directly from it. A leader that only other nodes
-    /// report does not count.
-    /// </param>
-    /// <param name="ageMs">
-    /// How long ago the quorum last heard from this node for certain; null if no other node can fence it.
-    /// </param>
-    public void Observe(bool hasLeaderContact, long? ageMs = null)
+    /// <summary>Updates the contact from the quorum's status, and returns that. Call it several times a second.</summary>
+    public QuorumStatus ObserveQuorum(Func<QuorumStatus> readStatus)
     {
+        // Read the clock first, so that a pause of the process makes the status look older, and never newer.
         var now = time.GetTimestamp();
+        var status = readStatus();
+        if (status.CaughtUpMs is { } caughtUpMs)
+        {
+            _earlierCommitted = _committed;
+            _committed = new Committed(status.HighWatermark, SubtractMs(now, status.AtMs - caughtUpMs));
+        }
+
         var previousReportAt = Interlocked.Exchange(ref _reportedAt, now);
-        if (!hasLeaderContact)
-        {
-            Interlocked.CompareExchange(ref _missingSince, now, NotMissing);
-            Volatile.Write(ref _inContactSince, Never);
-            return;
-        }
-
-        var ticksPerMs = time.TimestampFrequency / 1000;
-        Volatile.Write(ref _leaseStartedAt, ageMs is { } age ? now - (age * ticksPerMs) : Never);
-        Volatile.Write(ref _missingSince, NotMissing);
         var hasStalled = previousReportAt != Never && time.GetElapsedTime(previousReportAt, now) > _window;
-        if (hasStalled || Volatile.Read(ref _inContactSince) == Never)
+        if (hasStalled || !status.HasLeaderContact)
         {
-            // The first contact counts as recent at once: a process that has just started has no outdated leadership.
-            var inContactSince = now;
-            if (Volatile.Read(ref _lastContactAt) == Never)
-            {
-                inContactSince -= (long)(_window.TotalSeconds * time.TimestampFrequency);
-            }
-
-            Volatile.Write(ref _inContactSince, inContactSince);
+            InterruptContact(now);
         }
 
-        Volatile.Write(ref _lastContactAt, now);
+        if (status.HasLeaderContact)
+        {
+            OnLeaderContact(status, now);
+        }
+
+        return status;
     }
 
     /// <summary>
@@ -149,6 +138,20 @@ public sealed class ControllerContact(TimeProvider time, FailureTimeouts timeout
         }
     }
 
+    /// <summary>Whether a replica that still has the leader's role must stop acting in it.</summary>
+    /// <remarks>A replica gets its new role through its mailbox, some time after the metadata is applied.</remarks>
+    public bool MayBeReplaced(ReplicaId leader)
+    {
+        // In this order: contact returns only after the metadata has changed.
+        if (IsLost)
+        {
+            return true;
+        }
+
+        var registration = metadata.Current.FindTopic(leader.TopicId)?.Find(leader.Partition);
+        return registration is not null && registration.Leader != leader.BrokerId;
+    }
+
     /// <summary>
     /// After a late response or a pause of the process, the controller may have fenced this broker although contact has
     /// not been missing for long.
@@ -161,6 +164,71 @@ public sealed class ControllerContact(TimeProvider time, FailureTimeouts timeout
             return timeouts.ContactLease is { } lease && startedAt != Never && time.GetElapsedTime(startedAt) > lease;
         }
     }
+
+    private void OnLeaderContact(QuorumStatus status, long now)
+    {
+        if (status.ContactAgeMs is not { } ageMs)
+        {
+            // No other node can fence the only voter.
+            _heardByQuorumAt = now;
+            RenewContact(now, leaseStartedAt: Never);
+            return;
+        }
+
+        // A shorter silence, as in an election, must not make writes wait for a slow metadata disk.
+        var maxSilence = timeouts.ContactLease ?? timeouts.Session;
+        if (_heardByQuorumAt != Never && time.GetElapsedTime(_heardByQuorumAt, now) > maxSilence)
+        {
+            _mustCatchUp = true;
+            _catchUpTarget = null;
+        }
+
+        _heardByQuorumAt = SubtractMs(now, ageMs);
+        if (_mustCatchUp && !TryFinishCatchUp(status))
+        {
+            InterruptContact(now);
+            return;
+        }
+
+        RenewContact(now, _heardByQuorumAt);
+    }
+
+    private bool TryFinishCatchUp(QuorumStatus status)
+    {
+        // A response that offers a snapshot, or has only some of the missed records, leaves CaughtUpMs behind.
+        var hasFetchedAllCommitted = status.AtMs - status.CaughtUpMs <= status.ContactAgeMs;
+        if (hasFetchedAllCommitted)
+        {
+            _catchUpTarget ??= status.HighWatermark;
+        }
+
+        var isApplied = metadata.Current.Offset + 1 >= _catchUpTarget;
+        _mustCatchUp = !isApplied;
+        return isApplied;
+    }
+
+    private void InterruptContact(long now)
+    {
+        Interlocked.CompareExchange(ref _missingSince, now, NotMissing);
+        Volatile.Write(ref _inContactSince, Never);
+    }
+
+    private void RenewContact(long now, long leaseStartedAt)
+    {
+        Volatile.Write(ref _leaseStartedAt, leaseStartedAt);
+        Volatile.Write(ref _missingSince, NotMissing);
+        if (Volatile.Read(ref _inContactSince) == Never)
+        {
+            // The first contact counts as recent at once: a process that has just started has no outdated leadership.
+            var isFirstContact = Volatile.Read(ref _lastContactAt) == Never;
+            var inContactSince = isFirstContact ? now - (long)(_window.TotalSeconds * time.TimestampFrequency) : now;
+            Volatile.Write(ref _inContactSince, inContactSince);
+        }
+
+        Volatile.Write(ref _lastContactAt, now);
+    }
+
+    private long SubtractMs(long timestamp, long ms) => timestamp - (ms * (time.TimestampFrequency / 1000));
 
     private sealed record Committed(long EndOffset, long Timestamp);
 }

@@ -56,7 +56,7 @@ public sealed class ReplicaHost : IDisposable
         ShortageWarnings = new ShortageWarnings(time, logger);
         Logs = new ReplicaLogs(Metadata, directories, _cordons, DiskSpace, ShortageWarnings, logger);
         Lost = new LostReplicas(brokerId, directories, metadata, logger);
-        Contact = new ControllerContact(time, Settings.Timeouts);
+        Contact = new ControllerContact(metadata, time, Settings.Timeouts);
         Followers = FollowerLiveness.Of(Settings, time);
         FollowerBrokers = new FollowerBrokers(Metadata.BrokerOf, Followers.IsSilent);
         LeaderThrottle = ReplicationThrottle.Leading(

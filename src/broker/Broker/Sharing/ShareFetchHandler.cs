@@ -240,7 +240,7 @@ public sealed class ShareFetchHandler(BrokerContext broker, ShareRequests reques
                 continue;
             }
 
-            if (broker.Replicas.Contact.IsLost)
+            if (broker.Replicas.Contact.MayBeReplaced(partition!.Replica.Id))
             {
                 // A successor may have delivered the records that are still available here. An error would make
                 // consumers give up the records that they hold, also where the quorum only elects a new leader.
@@ -256,7 +256,7 @@ public sealed class ShareFetchHandler(BrokerContext broker, ShareRequests reques
             try
             {
                 var isStrict = request.ShareAcquireMode == StrictMode;
-                var acquired = partition!.Acquire(
+                var acquired = partition.Acquire(
                     session.Member, (int)remainingRecords, remainingBytes, atLeastOneBatch, isStrict);
                 if (acquired is { } read)
                 {

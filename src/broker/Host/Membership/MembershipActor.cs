@@ -180,9 +180,7 @@ public sealed class MembershipActor : ReceiveActor, IWithTimers
 
     private void OnTick()
     {
-        var now = _node.Time.GetTimestamp();
-        var status = _node.Quorum();
-        UpdateControllerContact(status, now);
+        var status = _node.Contact.ObserveQuorum(_node.Quorum);
         _heartbeats.PauseOrResumeIfDue(status);
         _reachability.PublishIfDue();
         _gossip.StartRoundsIfDue();
@@ -233,22 +231,11 @@ public sealed class MembershipActor : ReceiveActor, IWithTimers
         var isJoining = state is State.Joining or State.Forming;
         var awaitsElection = status.IsVoter && !status.HasLeaderContact;
         var leaseEndsSoon = status.HasLeaderContact && status.AtMs - status.CaughtUpMs > SlowLinkAgeMs;
-        if (isJoining || awaitsElection || leaseEndsSoon || _gossip.FindInterval() < FastGossipInterval)
+        var isCatchingUp = status.HasLeaderContact && _node.Contact.IsInterrupted;
+        if (isJoining || awaitsElection || leaseEndsSoon || isCatchingUp || _gossip.FindInterval() < FastGossipInterval)
         {
             Timers!.StartSingleTimer("urgent", Tick.Instance, UrgentTickInterval);
         }
-    }
-
-    private void UpdateControllerContact(QuorumStatus status, long now)
-    {
-        if (status.CaughtUpMs is { } caughtUpMs)
-        {
-            var ageMs = status.AtMs - caughtUpMs;
-            var ticksPerMs = _node.Time.TimestampFrequency / 1000;
-            _node.Contact.ObserveCommitted(status.HighWatermark, now - (ageMs * ticksPerMs));
-        }
-
-        _node.Contact.Observe(status.HasLeaderContact, status.ContactAgeMs);
     }
 
     /// <summary>A node that does not lead downs unreachable members only while the leader waits to join.</summary>

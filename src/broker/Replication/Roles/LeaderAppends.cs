@@ -247,7 +247,7 @@ internal sealed class LeaderAppends(
             return ErrorCode.KafkaStorageError;
         }
 
-        if (!role.IsLeader || host.Contact.IsLost)
+        if (!role.IsLeader || host.Contact.MayBeReplaced(replica.Id))
         {
             return ErrorCode.NotLeaderOrFollower;
         }

@@ -128,7 +128,7 @@ internal sealed class MirrorLeader(
     private bool CanAcceptSourceRecords(int leaderEpoch, long endOffset)
     {
         var isMirroringInEpoch = role.Leader?.LeaderEpoch == leaderEpoch && role.Mirror is { Follows: true };
-        if (!isMirroringInEpoch || replica.Log.LogEndOffset != endOffset || host.Contact.IsLost)
+        if (!isMirroringInEpoch || replica.Log.LogEndOffset != endOffset || host.Contact.MayBeReplaced(replica.Id))
         {
             return false;
         }

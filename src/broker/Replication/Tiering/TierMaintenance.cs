@@ -304,9 +304,8 @@ public sealed class TierMaintenance : IDisposable
         _copiesInFlight[replica] = true;
         try
         {
-            // Do nothing without quorum contact: a leader that was replaced could delete objects that its successor
-            // must keep.
-            if (_contact.IsLost)
+            // A leader that was replaced could delete objects that its successor must keep.
+            if (_contact.MayBeReplaced(replica.Id))
             {
                 return false;
             }
@@ -340,7 +339,7 @@ public sealed class TierMaintenance : IDisposable
                         .ConfigureAwait(false);
                 }
             }
-            catch (InvalidDataException) when (!_contact.IsLost)
+            catch (InvalidDataException) when (!_contact.MayBeReplaced(replica.Id))
             {
                 // A locally damaged segment is never copied, but the partition's objects in the store must still
                 // expire.
@@ -348,7 +347,7 @@ public sealed class TierMaintenance : IDisposable
                 throw;
             }
 
-            if (!_contact.IsLost)
+            if (!_contact.MayBeReplaced(replica.Id))
             {
                 await tier.ExpireAsync(replica.Log, cancellation).ConfigureAwait(false);
             }

@@ -1,4 +1,5 @@
 using Microsoft.Extensions.Time.Testing;
+using Milena.Metadata.Image;
 using Milena.Replication;
 using Milena.Settings;
 
@@ -8,9 +9,10 @@ namespace Milena.Broker.Tests.Replication;
 public sealed class ControllerContactTests
 {
     private readonly FakeTimeProvider _clock = new();
+    private readonly MetadataStore _metadata = new();
     private readonly ControllerContact _contact;
 
-    public ControllerContactTests() => _contact = new ControllerContact(_clock);
+    public ControllerContactTests() => _contact = new ControllerContact(_metadata, _clock, FailureTimeouts.Default);
 
     [Fact]
     public void Contact_is_assumed_before_the_first_observation()
@@ -20,7 +22,7 @@ public sealed class ControllerContactTests
     }
 
     [Fact]
-    public void Contact_is_lost_after_a_second_of_silence_and_restored_immediately()
+    public void Contact_is_lost_after_a_second_of_silence_and_restored_immediately_for_the_only_voter()
     {
         ObserveContact(true, times: 12);
         Assert.Equal((false, true), (_contact.IsLost, _contact.IsRecent));
@@ -37,9 +39,9 @@ public sealed class ControllerContactTests
     {
         ObserveContact(true, times: 12);
         Assert.False(_contact.IsCurrent(appliedEnd: 5));
-        _contact.ObserveCommitted(endOffset: 5, _clock.GetTimestamp());
+        _contact.Observe(hasLeaderContact: true, committedEnd: 5);
         ObserveContact(true, times: 5);
-        _contact.ObserveCommitted(endOffset: 6, _clock.GetTimestamp());
+        _contact.Observe(hasLeaderContact: true, committedEnd: 6);
         Assert.Equal([false, true, true], CurrentFrom4To6());
         ObserveContact(true, times: 6);
         Assert.Equal([false, false, true], CurrentFrom4To6());
@@ -84,7 +86,7 @@ public sealed class ControllerContactTests
         contact.Observe(hasLeaderContact: true, ageMs);
 
         Assert.Equal(isLost, contact.IsLost);
-        contact.Observe(hasLeaderContact: true, ageMs: 0);
+        contact.Observe(hasLeaderContact: true, ageMs: 0, committedEnd: 0);
         Assert.False(contact.IsLost);
     }
 
@@ -109,10 +111,108 @@ public sealed class ControllerContactTests
         Assert.False(_contact.IsLost);
     }
 
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public void Lost_contact_returns_once_the_missed_metadata_is_applied(bool hasLease)
+    {
+        var contact = hasLease ? CreateContactWithSessionOfNineSeconds() : _contact;
+        contact.Observe(hasLeaderContact: true, ageMs: 0, committedEnd: 0);
+        contact.Observe(hasLeaderContact: false);
+        _clock.Advance(TimeSpan.FromSeconds(10));
+
+        var snapshotOffer = ContactObservations.CreateStatus(true, ageMs: 0) with { CaughtUpMs = -10_000 };
+        contact.ObserveQuorum(() => snapshotOffer);
+        Assert.True(contact.IsLost);
+
+        ApplyMetadata(endOffset: 4);
+        contact.Observe(hasLeaderContact: true, ageMs: 0, committedEnd: 5);
+        Assert.True(contact.IsLost);
+
+        ApplyMetadata(endOffset: 5);
+        contact.Observe(hasLeaderContact: true, ageMs: 0, committedEnd: 9);
+        Assert.False(contact.IsLost);
+    }
+
+    [Fact]
+    public void After_a_quick_election_a_slow_metadata_disk_stops_no_writes()
+    {
+        _contact.Observe(hasLeaderContact: true, ageMs: 400, committedEnd: 0);
+        ObserveContact(false, times: 6);
+
+        ObserveResponsesWithoutMetadata(times: 30);
+
+        Assert.False(_contact.IsLost);
+    }
+
+    [Fact]
+    public void A_response_from_before_a_pause_does_not_end_the_catch_up()
+    {
+        _contact.Observe(hasLeaderContact: true, ageMs: 0, committedEnd: 0);
+        _clock.Advance(TimeSpan.FromSeconds(10));
+        _contact.Observe(hasLeaderContact: true, ageMs: 10_000, committedEnd: 0);
+
+        ObserveResponsesWithoutMetadata(times: 12);
+
+        Assert.True(_contact.IsLost);
+    }
+
+    [Fact]
+    public void A_second_gap_during_the_catch_up_requires_the_metadata_of_that_gap_too()
+    {
+        var contact = CreateContactWithSessionOfNineSeconds();
+        contact.Observe(hasLeaderContact: true, ageMs: 0, committedEnd: 0);
+        _clock.Advance(TimeSpan.FromSeconds(10));
+        contact.Observe(hasLeaderContact: true, ageMs: 0, committedEnd: 5);
+        _clock.Advance(TimeSpan.FromSeconds(10));
+        ApplyMetadata(endOffset: 5);
+
+        contact.Observe(hasLeaderContact: true, ageMs: 0, committedEnd: 9);
+
+        Assert.True(contact.IsLost);
+    }
+
+    [Fact]
+    public void A_pause_after_the_status_was_read_does_not_extend_the_lease()
+    {
+        var contact = CreateContactWithSessionOfNineSeconds();
+
+        contact.ObserveQuorum(() =>
+        {
+            var status = ContactObservations.CreateStatus(hasLeaderContact: true, ageMs: 0, committedEnd: 0);
+            _clock.Advance(TimeSpan.FromSeconds(10));
+            return status;
+        });
+
+        Assert.True(contact.IsLost);
+    }
+
+    [Fact]
+    public void The_session_timeout_determines_when_missing_contact_is_lost()
+    {
+        var contact = CreateContactWithSessionOfNineSeconds();
+        contact.Observe(hasLeaderContact: false);
+        _clock.Advance(TimeSpan.FromSeconds(6));
+        Assert.False(contact.IsLost);
+        _clock.Advance(TimeSpan.FromSeconds(1));
+        Assert.True(contact.IsLost);
+    }
+
+    private void ObserveResponsesWithoutMetadata(int times)
+    {
+        for (var i = 0; i < times; i++)
+        {
+            _contact.Observe(hasLeaderContact: true, ageMs: 0);
+            _clock.Advance(TimeSpan.FromMilliseconds(100));
+        }
+    }
+
+    private void ApplyMetadata(long endOffset) => _metadata.Apply([], endOffset - 1, epoch: 1, isSnapshot: false);
+
     private ControllerContact CreateContactWithSessionOfNineSeconds()
     {
         var settings = new Dictionary<string, string> { ["broker.session.timeout.ms"] = "9000" };
-        return new ControllerContact(_clock, new FailureTimeouts(new StaticSettings(settings)));
+        return new ControllerContact(_metadata, _clock, new FailureTimeouts(new StaticSettings(settings)));
     }
 
     private void ObserveContact(bool hasLeaderContact, int times)

@@ -1,10 +1,8 @@
-using Microsoft.Extensions.Time.Testing;
 using Milena.Host;
 using Milena.Host.Configuration;
 using Milena.Model;
 using Milena.Node;
 using Milena.Protocol;
-using Milena.Replication;
 using Milena.Support;
 
 namespace Milena.MultiNode.Tests.Membership;
@@ -83,18 +81,6 @@ public sealed class FailureDetectorTests
         Assert.Equal(
             TimeSpan.FromSeconds(7),
             AkkaSettings.Of(Configure([.. LongTimeoutSettings, "--set", $"{pause}=7s"])).GetTimeSpan(pause));
-    }
-
-    [Fact]
-    public void The_session_timeout_determines_when_controller_contact_is_considered_lost()
-    {
-        var time = new FakeTimeProvider();
-        var contact = new ControllerContact(time, Configure(["--set", "broker.session.timeout.ms=20000"]).Timeouts);
-        contact.Observe(hasLeaderContact: false);
-        time.Advance(TimeSpan.FromSeconds(17));
-        Assert.False(contact.IsLost);
-        time.Advance(TimeSpan.FromSeconds(1));
-        Assert.True(contact.IsLost);
     }
 
     private static NodeConfiguration Configure(string[] arguments) =>

@@ -239,7 +239,7 @@ public sealed class SplitClusterTests : IAsyncLifetime
             metadata,
             new ControllerClient(),
             Link: ActorRefs.Nobody,
-            new ControllerContact(TimeProvider.System),
+            new ControllerContact(metadata, TimeProvider.System, configuration.Timeouts),
             TimeProvider.System,
             Rejoin: reason => _rejoinReason.TrySetResult(reason),
             Fail: reason => _rejoinReason.TrySetException(new InvalidOperationException(reason)));

@@ -79,15 +79,8 @@ internal sealed class ModelledMembership(
 
     private void OnTick()
     {
-        var status = metadata.Quorum.Status;
+        var status = contact.ObserveQuorum(() => metadata.Quorum.Status);
         _isVoter = status.IsVoter;
-        if (status.CaughtUpMs is { } caughtUpMs)
-        {
-            var age = TimeSpan.FromMilliseconds(status.AtMs - caughtUpMs);
-            contact.ObserveCommitted(status.HighWatermark, process.Clock.GetTimestamp() - age.Ticks);
-        }
-
-        contact.Observe(status.HasLeaderContact, status.ContactAgeMs);
         var isLeader = status.LeaderId == NodeId;
         remoting.SetRemoteController(isLeader ? null : status.LeaderId);
         if (isLeader && status.HasLeaderContact)
