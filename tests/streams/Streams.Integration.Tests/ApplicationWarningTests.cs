@@ -112,6 +112,21 @@ public sealed class ApplicationWarningTests(BrokerFixture milena) : IClassFixtur
         Assert.Equal(["a", "b", "c", "d"], app.Warnings.Select(warning => warning.Split('\'')[1]));
     }
 
+    [Fact]
+    public async Task An_asynchronous_step_that_makes_a_value_of_a_null_number_is_a_warning()
+    {
+        (await Client.Admin.CreateTopicsAsync([new NewTopic(_id, 1)])).ThrowIfFailed();
+        _builder.Stream<string, long>(_id)
+            .MapValuesAsync((number, _) => Task.FromResult(number + 1), name: "lookup")
+            .ToTable(store: "numbers");
+        await using var app = _builder.Start(Client, _id);
+
+        await Client.SendAsync<string, string>(_id, "tea", null);
+
+        await app.WhenAsync(() => app.KeyValueStore<string, long>("numbers").All().Any());
+        Assert.Contains("'lookup' has made a value of a null", Assert.Single(app.Warnings), StringComparison.Ordinal);
+    }
+
     private async Task CountWithPolicyAsync(string policy, int[] daysAgo)
     {
         await Client.Admin.AlterConfigAsync(ConfigResource.Topic($"{_id}-counts-changelog"), "cleanup.policy", policy);

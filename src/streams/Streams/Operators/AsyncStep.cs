@@ -7,7 +7,7 @@ namespace Milena.Streams;
 /// </summary>
 internal sealed class AsyncStep<TKey, TValue, TNewKey, TNewValue>(
     Func<Record<TKey, TValue>, CancellationToken, Task<Record<TNewKey, TNewValue>>> call, AsyncCalls options,
-    ISerde<TKey> keys) : Operator<TKey, TValue, TNewKey, TNewValue>
+    ISerde<TKey> keys) : Mapper<TKey, TValue, TNewKey, TNewValue>
 {
     private readonly SerdeBytes<TKey> _keys = new(keys, "", isKey: true);
     private readonly CancellationTokenSource _closing = new();
@@ -24,7 +24,11 @@ internal sealed class AsyncStep<TKey, TValue, TNewKey, TNewValue>(
 
     public override bool MakesCalls => true;
 
-    public override void Open(TaskContext context) => _context = context;
+    public override void Open(TaskContext context)
+    {
+        base.Open(context);
+        _context = context;
+    }
 
     public override void Receive(in Record<TKey, TValue> record)
     {
@@ -130,7 +134,7 @@ internal sealed class AsyncStep<TKey, TValue, TNewKey, TNewValue>(
         }
 
         StartReadyCalls();
-        Forward(attempt.GetAwaiter().GetResult());
+        ForwardResult(entry.Record, attempt.GetAwaiter().GetResult());
     }
 
     private bool ShouldRetry(Entry entry, Task attempt)

@@ -41,7 +41,10 @@ internal sealed class Filter<TKey, TValue>(Func<TKey, TValue, bool> predicate, b
 /// <summary>A step whose function makes new values of a record's value.</summary>
 internal abstract class Mapper<TKey, TValue, TNewKey, TNewValue> : Operator<TKey, TValue, TNewKey, TNewValue>
 {
+    private ApplicationWarnings? _warnings;
     private bool _hasWarned;
+
+    public override void Open(TaskContext context) => _warnings = context.Warnings;
 
     /// <summary>Warns if the function has made a value of a null that it could not tell from 0.</summary>
     protected void ForwardResult(in Record<TKey, TValue> input, in Record<TNewKey, TNewValue> result)
@@ -58,7 +61,7 @@ internal abstract class Mapper<TKey, TValue, TNewKey, TNewValue> : Operator<TKey
     private void WarnOfMappedNull()
     {
         _hasWarned = true;
-        TaskContext.Current?.Warnings?.RaiseWarning(
+        _warnings?.RaiseWarning(
             WarningKind.MappedNull,
             Name,
             $"The step '{Name}' has made a value of a null, such as a table's deletion, which it got as "
