@@ -339,7 +339,7 @@ internal static class MirrorCommands
                 ' ',
                 [
                     $"The source has all records of {FormatTopics(topics)}. Write there; this cluster follows.",
-                    "Unless the source runs Milena 0.5.0 or later, a batch that is resent there is stored twice.",
+                    "A batch that a producer resends there may be stored twice.",
                     .. notes,
                 ]);
         }

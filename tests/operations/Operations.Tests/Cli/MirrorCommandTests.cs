@@ -99,7 +99,7 @@ public sealed class MirrorCommandTests(MilenaFixture milena) : CommandTest(milen
         Assert.StartsWith("orders: The source had no extra records.", setAside.Output, StringComparison.Ordinal);
         Assert.Equal(
             "The source has all records of orders. Write there; this cluster follows. "
-                + "Unless the source runs Milena 0.5.0 or later, a batch that is resent there is stored twice.\n",
+                + "A batch that a producer resends there may be stored twice.\n",
             (await RunAsync("mirror", "back", "old", "orders", "--finish", "--wait", "3m")).Succeeded());
         (await RunAsync("mirror", "back", "old", "--all", "--finish")).Succeeded();
         (await RunAsync("mirror", "switch", "old", "orders", "--wait", "3m")).Succeeded();
