@@ -27,6 +27,20 @@ internal sealed class LogScanner(MilenaClient client, CancellationToken cancella
         return false;
     }
 
+    /// <summary>Whether an offset of a topic has no record. That may also be a transaction's marker.</summary>
+    public async Task<bool> HasUnusedOffsetAsync(string topic)
+    {
+        foreach (var (partition, (from, end)) in await FetchRangesAsync(topic))
+        {
+            if (from < end && await HasGapAsync(partition, from, end, maxUnused: 0))
+            {
+                return true;
+            }
+        }
+
+        return false;
+    }
+
     /// <summary>Whether a table had rows where the query's part starts. A rebuild leaves none of its own.</summary>
     public async Task<bool> HasEarlierRowsAsync(MarkedLog sink, SqlOptions options)
     {

@@ -202,7 +202,7 @@ internal sealed partial class QueryGuard(
             throw RecoveryPlanner.CreateStopError(query, loss);
         }
 
-        if (await new TakeoverCheck(check).FindErrorAsync(cancellation) is { } takeoverError)
+        if (await new TakeoverCheck(client, check).FindErrorAsync(cancellation) is { } takeoverError)
         {
             throw takeoverError;
         }

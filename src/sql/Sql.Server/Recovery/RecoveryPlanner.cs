@@ -1,6 +1,5 @@
 using System.Security.Cryptography;
 using Milena.Client;
-using Milena.Model;
 using Milena.Sql.Execution;
 using Milena.Sql.Parsing;
 using Milena.Sql.Server.Running;
@@ -10,8 +9,6 @@ namespace Milena.Sql.Server.Recovery;
 /// <summary>Decides whether a query may rebuild by itself, and creates the steps that continue it.</summary>
 internal sealed class RecoveryPlanner(MilenaClient client, SharedCatalog catalog, StateCheck check)
 {
-    private const string CleanupPolicy = "cleanup.policy";
-
     private readonly Plan _query = check.Query;
 
     private string? MissingTopic => _query.Sources.Append(_query.Sink)
@@ -210,14 +207,14 @@ internal sealed class RecoveryPlanner(MilenaClient client, SharedCatalog catalog
             return $"the new topic {input.Name} may lack records that it has counted";
         }
 
-        var policy = await FindCleanupPolicyAsync(input, cancellation);
+        var policy = await CleanupPolicy.FindAsync(client, input.Name, cancellation);
         var isStream = StateCheck.NeedsAllRecords(_query, input.Name);
         if (isStream && policy is null)
         {
             return $"the server needs DescribeConfigs on {input.Name} to rule out compaction";
         }
 
-        if (isStream && IsCompacted(policy))
+        if (isStream && CleanupPolicy.IsCompacted(policy))
         {
             return $"compaction may have removed records from {input.Name}";
         }
@@ -231,7 +228,7 @@ internal sealed class RecoveryPlanner(MilenaClient client, SharedCatalog catalog
 
         // An incremental backup lacks what was deleted between two of its runs.
         var mayBeRestored = !input.History.Forks.All.IsEmpty && !check.HasOnlyCopiedResults;
-        if (!mayBeRestored || IsCompacted(policy))
+        if (!mayBeRestored || CleanupPolicy.IsCompacted(policy))
         {
             return null;
         }
@@ -265,23 +262,9 @@ internal sealed class RecoveryPlanner(MilenaClient client, SharedCatalog catalog
             return null;
         }
 
-        var policy = await FindCleanupPolicyAsync(sink, cancellation);
-        return IsCompacted(policy) ? null : $"{sink.Name} needs {CleanupPolicy}=compact to keep its rows";
-    }
-
-    private static bool IsCompacted(string? policy) => policy?.Contains("compact", StringComparison.Ordinal) == true;
-
-    /// <returns>Null without the permission to read it.</returns>
-    private async Task<string?> FindCleanupPolicyAsync(MarkedLog log, CancellationToken cancellation)
-    {
-        try
-        {
-            var settings = await client.Admin.DescribeConfigsAsync(ConfigResource.Topic(log.Name), cancellation);
-            return settings.GetValueOrDefault(CleanupPolicy)?.Value;
-        }
-        catch (ClientException e) when (e.Code == ErrorCode.TopicAuthorizationFailed)
-        {
-            return null;
-        }
+        var policy = await CleanupPolicy.FindAsync(client, sink.Name, cancellation);
+        return CleanupPolicy.IsCompacted(policy)
+            ? null
+            : $"{sink.Name} needs {CleanupPolicy.Setting}=compact to keep its rows";
     }
 }

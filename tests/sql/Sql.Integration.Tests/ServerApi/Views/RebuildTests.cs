@@ -3,6 +3,7 @@ using Milena.Client;
 using Milena.Model;
 using Milena.Sql.Execution;
 using Milena.Sql.Server;
+using Milena.Sql.Server.Recovery;
 using Milena.Sql.Server.Running;
 using Milena.Support;
 
@@ -431,9 +432,33 @@ public sealed class RebuildTests(BrokerFixture broker) : IClassFixture<BrokerFix
     }
 
     [Fact]
-    public async Task A_table_from_ksqlDB_counts_on_if_all_records_remain()
+    public async Task A_table_from_ksqlDB_keeps_totals_whose_records_are_compacted()
     {
         await using var sql = await CreateAsync("");
+        await SellAsync("a", "a", "a");
+        await Admin.AlterConfigAsync(ConfigResource.Topic(Input), "max.compaction.lag.ms", "1");
+        await Admin.AlterConfigAsync(ConfigResource.Topic(Input), "cleanup.policy", "compact");
+        var scanner = new LogScanner(broker.Client, Wait.Token());
+        await Wait.UntilAsync(async () =>
+        {
+            // Only an append rolls the segment, and the cleaner skips the active one.
+            await SellAsync("a");
+            return await scanner.HasUnusedOffsetAsync(Input);
+        });
+
+        await TakeOverTotalsAsync(sql, countOfA: 3);
+
+        await ExpectFailureAsync(sql, "compaction may have removed records");
+        Assert.Equal(["""["a",3]"""], await sql.QueryAsync("SELECT * FROM totals;"));
+    }
+
+    [Theory]
+    [InlineData("delete")]
+    [InlineData("compact")]
+    public async Task A_table_from_ksqlDB_counts_on_if_all_records_remain(string policy)
+    {
+        await using var sql = await CreateAsync("");
+        await Admin.AlterConfigAsync(ConfigResource.Topic(Input), "cleanup.policy", policy);
         await SellAsync("a", "a");
         await TakeOverTotalsAsync(sql, countOfA: 2);
 
