@@ -17,7 +17,7 @@ internal sealed class CutoverBatches(
     /// <summary>Enough for five batches of the default maximum size.</summary>
     private const int TailBytes = 5 << 20;
 
-    /// <summary>After this time, by the timestamp of the last mirrored batch, a reopened log reads no tail.</summary>
+    /// <summary>This long after the last mirrored batch, a reopened log reads no tail.</summary>
     private const long RetryWindowMs = 24 * 60 * 60 * 1000;
 
     private Dictionary<long, RecordBatchHeader[]> _batchesByProducer = [];
@@ -83,13 +83,37 @@ internal sealed class CutoverBatches(
     {
         var ownStarts = epochs.Starts.Where(start => start.Epoch >= producers.OwnFromEpoch);
         var cutoverOffset = ownStarts.Select(start => start.StartOffset).FirstOrDefault(offsets.End);
-        var oldestMs = folder.Environment.NowMs - RetryWindowMs;
-        var isRecent = ReadHeadersBelow(cutoverOffset, tailBytes: 1).Exists(batch => batch.MaxTimestamp > oldestMs);
-        var headers = isRecent ? ReadHeadersBelow(cutoverOffset, TailBytes) : [];
+        var headers = MayBeResent(cutoverOffset) ? ReadHeadersBelow(cutoverOffset, TailBytes) : [];
         _batchesByProducer = headers.Where(batch => batch is { HasProducerId: true, IsTransactional: false })
             .GroupBy(batch => batch.ProducerId)
             .ToDictionary(group => group.Key, group => group.TakeLast(ProducerState.RememberedBatches).ToArray());
         _loadedFor = (producers.OwnFromEpoch, segments.Truncations);
+    }
+
+    private bool MayBeResent(long cutoverOffset)
+    {
+        // Producers can give new records old timestamps, so the time of their file counts too.
+        var oldestMs = folder.Environment.NowMs - RetryWindowMs;
+        return ReadHeadersBelow(cutoverOffset, tailBytes: 1).Exists(batch => batch.MaxTimestamp > oldestMs)
+            || IsTailWrittenAfter(cutoverOffset, DateTimeOffset.FromUnixTimeMilliseconds(oldestMs));
+    }
+
+    private bool IsTailWrittenAfter(long cutoverOffset, DateTimeOffset time)
+    {
+        try
+        {
+            lock (segments.Lock)
+            {
+                var tail = segments.All.LastOrDefault(segment => segment.BaseOffset < cutoverOffset);
+
+                // A file that was closed meanwhile has no stamp, and may be recent.
+                return tail?.File.ReadStamp() is not { } stamp || stamp.WrittenAt > time.UtcTicks;
+            }
+        }
+        catch (Exception error) when (error.IsDiskErrorOrShortage())
+        {
+            throw folder.Fail(error);
+        }
     }
 
     private List<RecordBatchHeader> ReadHeadersBelow(long offset, int tailBytes)

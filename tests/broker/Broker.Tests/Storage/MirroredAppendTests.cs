@@ -1,3 +1,4 @@
+using Microsoft.Extensions.Time.Testing;
 using Milena.Model;
 using Milena.Storage;
 using Milena.Support;
@@ -99,6 +100,30 @@ public sealed class MirroredAppendTests
         Assert.Equal([4, 5, 6, 7, 9], offsets);
 
         byte[] Build(int sequence) => Batches.Idempotent(Producer, epoch: 0, sequence, timestampMs: nowMs);
+    }
+
+    [Theory]
+    [InlineData(1, true)]
+    [InlineData(25, false)]
+    public void A_mirrored_batch_with_old_timestamps_is_recognized_for_a_day(int hoursLater, bool isRecognized)
+    {
+        var folder = Directory.CreateTempSubdirectory("milena-cutover-");
+        var clock = new FakeTimeProvider(DateTimeOffset.UtcNow.AddHours(hoursLater));
+        var environment = new LogEnvironment(PhysicalDisk.Instance, clock, _fixture.Random, _fixture);
+        try
+        {
+            using var log = Log.Open(
+                Path.Combine(folder.FullName, "orders-0"), _fixture.Settings, environment, new LogRecovery(true, 0, 0));
+            Assert.Equal(ErrorCode.None, log.AppendMirrored(Build(), leaderEpoch: 0).Error);
+
+            Assert.Equal(isRecognized, log.Append(Build(), 1).IsDuplicate);
+        }
+        finally
+        {
+            folder.Delete(recursive: true);
+        }
+
+        static byte[] Build() => Batches.Idempotent(Producer, epoch: 0, sequence: 0, timestampMs: 1);
     }
 
     [Fact]
