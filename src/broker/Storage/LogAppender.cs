@@ -473,6 +473,12 @@ internal sealed class LogAppender(
             return true;
         }
 
+        // A segment whose first records are still pending is never too old.
+        if (active.Size == 0)
+        {
+            return false;
+        }
+
         return GetSegmentAgeMs(active, header) > GetMaxSegmentAgeMs(settings) - _rollJitterMs;
     }
 
