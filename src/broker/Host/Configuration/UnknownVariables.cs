@@ -9,9 +9,12 @@ namespace Milena.Host.Configuration;
 /// </summary>
 internal static partial class UnknownVariables
 {
-    /// <summary>Variables that CLI commands, builds and Docker Compose files read, but the node does not.</summary>
+    /// <summary>Variables that CLI commands, builds, tests and Docker Compose files read, but the node does not.</summary>
     private static readonly string[] VariablesOfOtherPrograms =
-        ["MILENA_SERVER", "MILENA_SCHEMA_REGISTRY", "MILENA_REGISTRY_LOGIN", "MILENA_REGISTRY_TOKEN", "MILENA_IMAGE"];
+    [
+        "MILENA_SERVER", "MILENA_SCHEMA_REGISTRY", "MILENA_REGISTRY_LOGIN", "MILENA_REGISTRY_TOKEN", "MILENA_IMAGE",
+        "MILENA_RELEASES",
+    ];
 
     /// <summary>
     /// Whether a variable is a Kubernetes service link, such as <c>KAFKA_SERVICE_HOST</c>. Those variables look like
