@@ -57,7 +57,7 @@ internal sealed class BrokerSilences(FailureTimeouts timeouts)
     /// <summary>By how much the broker's silence exceeds what is allowed; null while it does not.</summary>
     /// <param name="isLostByAkka">
     /// Whether Akka has watched the broker, and lost it. That covers the time before this leadership, so the broker
-    /// gets no new session.
+    /// gets no new session, unless it has a lease: the previous leader may just have renewed that.
     /// </param>
     public TimeSpan? FindOverdueTime(int brokerId, Func<bool> isLostByAkka)
     {
@@ -66,7 +66,8 @@ internal sealed class BrokerSilences(FailureTimeouts timeouts)
             return null;
         }
 
-        var hasSession = silence.LastFetchMs != Never || !isLostByAkka();
+        var mayHoldLease = timeouts.ContactLease is not null;
+        var hasSession = mayHoldLease || silence.LastFetchMs != Never || !isLostByAkka();
         var sessionMs = hasSession ? timeouts.Session.TotalMilliseconds : 0;
         if (silence.Ms < sessionMs)
         {

@@ -9,8 +9,8 @@ public sealed class BrokerSilenceTests
     private const int StepMs = 100;
     private const int Suspect = 2;
 
-    private readonly BrokerSilences _silences = new(FailureTimeouts.Default);
     private readonly Dictionary<int, long> _lastFetches = Enumerable.Range(2, 20).ToDictionary(id => id, _ => -1L);
+    private BrokerSilences _silences = new(FailureTimeouts.Default);
     private long _nowMs = 1_000_000;
     private int _quorumExtensionMs;
 
@@ -44,6 +44,15 @@ public sealed class BrokerSilenceTests
     {
         Observe(StepMs, isFetching: id => id != Suspect);
         Assert.Equal(expectedMs, MeasureExpiry(isFetching: id => id != Suspect, isLost));
+    }
+
+    [Fact]
+    public void A_new_leader_waits_for_the_lease_of_a_broker_that_Akka_has_lost()
+    {
+        var settings = new Dictionary<string, string> { ["broker.session.timeout.ms"] = "6000" };
+        _silences = new BrokerSilences(new FailureTimeouts(new StaticSettings(settings)));
+        Observe(StepMs, isFetching: id => id != Suspect);
+        Assert.Equal(6000, MeasureExpiry(isFetching: id => id != Suspect, isLost: true));
     }
 
     private long MeasureExpiry(Func<int, bool> isFetching, bool isLost)
