@@ -20,7 +20,7 @@ namespace Milena.Host.Membership;
 internal sealed class AbsentBrokers(
     MembershipActor.Dependencies node, DeadBrokers deadBrokers, IActorRef owner, ILoggingAdapter logger)
 {
-    public sealed record FencingEnded(int BrokerId) : INoSerializationVerificationNeeded;
+    public sealed record FencingEnded(int BrokerId, bool IsFenced = false) : INoSerializationVerificationNeeded;
 
     private static readonly TimeSpan RequestTimeout = TimeSpan.FromSeconds(2);
 
@@ -56,7 +56,15 @@ internal sealed class AbsentBrokers(
         }
     }
 
-    public void OnFencingEnded(FencingEnded ended) => _fencing.Remove(ended.BrokerId);
+    public void OnFencingEnded(FencingEnded ended)
+    {
+        _fencing.Remove(ended.BrokerId);
+        if (ended.IsFenced)
+        {
+            // If the broker returns with the same epoch, it is alive: a firewall has refused in its place.
+            deadBrokers.Forget(ended.BrokerId);
+        }
+    }
 
     private bool IsAbsent(BrokerRegistration broker, Presence presence)
     {
@@ -99,6 +107,7 @@ internal sealed class AbsentBrokers(
             if (response.ErrorCode == ErrorCode.None)
             {
                 logger.Warning("Broker {0} is away: it leads nothing until it is back", broker.Id);
+                return new FencingEnded(broker.Id, IsFenced: true);
             }
         }
         catch (Exception e) when (ControllerClient.IsNoResponse(e))

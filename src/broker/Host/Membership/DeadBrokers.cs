@@ -118,6 +118,8 @@ internal sealed class DeadBrokers(
         }
     }
 
+    public void Forget(int brokerId) => _entries.Remove(brokerId);
+
     public bool HasEnded(UniqueAddress member) => _endedMembers.Contains(member);
 
     public bool Contains(BrokerRegistration broker) =>

@@ -177,6 +177,22 @@ public sealed class SplitClusterTests : IAsyncLifetime
         Assert.True((await self.WhenAsync(state => !state.HasUp(fenced))).HasUp(serving));
     }
 
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public void A_refused_connection_counts_against_a_broker_until_it_has_been_fenced(bool isFenced)
+    {
+        var node = CreateDependencies(FollowerStatus, fencedId: Follower, [(Third, _third)]) with
+        {
+            Time = new FakeTimeProvider(),
+        };
+        var deadBrokers = new DeadBrokers(node, Cluster.Get(_follower), ActorRefs.Nobody, _follower.Log);
+        var absentBrokers = new AbsentBrokers(node, deadBrokers, ActorRefs.Nobody, _follower.Log);
+        deadBrokers.OnProbed(new DeadBrokers.Probed(Cluster.Get(_third).SelfAddress, IsGone: true));
+        absentBrokers.OnFencingEnded(new AbsentBrokers.FencingEnded(Third, isFenced));
+        Assert.Equal(!isFenced, deadBrokers.Contains(node.Metadata.Current.Brokers[Third]));
+    }
+
     [Fact]
     public void QuarantinedBy_requires_a_strict_majority_and_its_entries_expire()
     {
