@@ -20,11 +20,15 @@ internal sealed class AdminChanges(SimulatedCluster cluster)
             Replicas = [.. replicas.Select(node => node.Id)],
         };
         _client.Process.Log($"Moves {topic.Name}-{partition.PartitionIndex} to {string.Join(' ', partition.Replicas)}");
-        return SendOnceAsync(
-            new AlterPartitionReassignmentsRequest { Topics = [new() { Name = topic.Name, Partitions = [partition] }] });
+        return SendOnceAsync(new AlterPartitionReassignmentsRequest
+        {
+            TimeoutMs = BrokerRoute.BrokerTimeoutMs,
+            Topics = [new() { Name = topic.Name, Partitions = [partition] }],
+        });
     }
 
-    public Task ElectPreferredLeadersAsync() => SendOnceAsync(new ElectLeadersRequest { TopicPartitions = null });
+    public Task ElectPreferredLeadersAsync() =>
+        SendOnceAsync(new ElectLeadersRequest { TimeoutMs = BrokerRoute.BrokerTimeoutMs, TopicPartitions = null });
 
     /// <summary>Adds a node to the voters, or removes it.</summary>
     public Task ChangeVoterAsync(Voter candidate, VoterSet voters)

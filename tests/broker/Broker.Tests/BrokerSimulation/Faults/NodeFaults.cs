@@ -1,3 +1,4 @@
+using Milena.Protocol;
 using Milena.Support;
 
 namespace Milena.Broker.Tests.BrokerSimulation;
@@ -91,10 +92,16 @@ internal sealed class NodeFaults(SimulatedCluster cluster)
             broker.Process.Log("Has stopped");
             node.KillProcess(MinDowntime + downtime);
         });
-        World.Post(MaxStopDuration, () => broker.Process.Fail($"The stop has taken {MaxStopDuration}."));
+        World.Post(MaxStopDuration, () => broker.Process.Fail(DescribeSlowStop(broker)));
         await stopped.Task;
         whileStopped?.Invoke();
         await World.DelayAsync(MinDowntime + downtime);
+    }
+
+    private static string DescribeSlowStop(SimulatedBroker broker)
+    {
+        var requests = broker.AbandonedRequests.Select(request => (ApiKey)request.ApiKey);
+        return $"The stop has taken {MaxStopDuration}. Running requests: [{string.Join(", ", requests)}]";
     }
 
     private void DamageRandomFile(SimulatedNode node)
