@@ -7,7 +7,7 @@ namespace Milena.Broker.Tests.BrokerSimulation;
 /// Writes a broker's log to the trace. An exception that no fault explains fails the run, even if the broker has
 /// recovered from it.
 /// </summary>
-internal sealed class ProcessLogger(SimulatedProcess process) : ILogger, ILoggerFactory
+internal sealed class ProcessLogger(SimulatedNode node, SimulatedProcess process) : ILogger, ILoggerFactory
 {
     public void WriteEntry(string message, Exception? error)
     {
@@ -40,9 +40,15 @@ internal sealed class ProcessLogger(SimulatedProcess process) : ILogger, ILogger
         // It holds no resources.
     }
 
-    private static bool IsCausedByFault(Exception error)
+    private bool IsCausedByFault(Exception error)
     {
         if (error is IOException or TimeoutException or NotControllerException)
+        {
+            return true;
+        }
+
+        // A coordinator cannot load a damaged log until it is repaired.
+        if (error is InvalidDataException && node.WasDamaged)
         {
             return true;
         }

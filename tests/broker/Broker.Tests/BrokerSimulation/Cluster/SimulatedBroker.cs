@@ -40,7 +40,7 @@ internal sealed class SimulatedBroker
     {
         _node = node;
         _process = process;
-        _logger = new ProcessLogger(process);
+        _logger = new ProcessLogger(node, process);
         Threads = new SimulatedThreads(process);
         _directories = new LogDirectories(Threads);
         var environment = new LogEnvironment(node.DataDisk, process.Clock, process.Random, _directories)
