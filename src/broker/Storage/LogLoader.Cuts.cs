@@ -21,20 +21,20 @@ internal sealed partial class LogLoader
     /// </summary>
     private void KeepBatchesAfterTornWrite(Segment segment, BatchReader reader)
     {
-        // Every preallocated segment ends in a fault, and the search would read all its unused space.
-        if (!IsRestartedReplica || settings.Preallocate)
+        if (!IsRestartedReplica)
         {
             return;
         }
 
-        var damage = reader.SkipDamage();
+        var end = WrittenBytes.FindEnd(segment, reader.NextPosition, settings);
+        var damage = reader.SkipDamage(searchEnd: end);
         if (damage.ResumePosition == segment.Size)
         {
             return;
         }
 
         _report = _report with { HasCutLaterBatches = true };
-        if (!DamagedFiles.TrySaveTornTail(_disk, segment, damage.Position, damage.From))
+        if (!DamagedFiles.TrySaveTornTail(_disk, segment, damage.Position, end, damage.From))
         {
             StorageEvents.CutBatchesNotKept(environment.Logger, segment.Path);
         }
@@ -105,8 +105,8 @@ internal sealed partial class LogLoader
             return true;
         }
 
-        // The search would read all unused space of a preallocated segment.
-        return !settings.Preallocate && reader.SkipDamage().ResumePosition < segment.Size;
+        var end = WrittenBytes.FindEnd(segment, start: 0, settings);
+        return reader.SkipDamage(searchEnd: end).ResumePosition < segment.Size;
     }
 
     private HashSet<Segment> SelectSegmentsThatFit(List<Segment> candidates)

@@ -171,11 +171,12 @@ internal sealed class BatchReader(
     }
 
     /// <summary>Continues after a fault, at the next intact batch or at the segment's end.</summary>
-    public DamagedRange SkipDamage()
+    /// <param name="searchEnd">No batch begins at or after this position.</param>
+    public DamagedRange SkipDamage(int searchEnd = int.MaxValue)
     {
         var resumeOffset = bounds.EndOffset;
         var resumePosition = bounds.Size;
-        if (TryFindIntactBatch(out var position, out var header))
+        if (TryFindIntactBatch(searchEnd, out var position, out var header))
         {
             resumeOffset = header.BaseOffset;
             resumePosition = position;
@@ -219,7 +220,7 @@ internal sealed class BatchReader(
         && TryReadHeader(NextPosition + header.SizeInBytes, out var following)
         && following.BaseOffset == header.NextOffset;
 
-    private bool TryFindIntactBatch(out int position, out RecordBatchHeader header)
+    private bool TryFindIntactBatch(int searchEnd, out int position, out RecordBatchHeader header)
     {
         // First trust the damaged batch's length, because its records may hold bytes that look like a batch.
         if (TryPeek(out var damaged))
@@ -232,8 +233,13 @@ internal sealed class BatchReader(
         }
 
         // Then try every position at which a header would have the current magic byte.
-        for (position = NextPosition + 1; !LoadBytes(position, RecordBatchHeader.Size, readBytes).IsEmpty; position++)
+        for (position = NextPosition + 1; position < searchEnd; position++)
         {
+            if (LoadBytes(position, RecordBatchHeader.Size, readBytes).IsEmpty)
+            {
+                break;
+            }
+
             var candidates = _buffer!.Span[(position - _bufferedFrom + RecordBatchHeader.MagicAt).._bufferedBytes];
             var distance = candidates.IndexOf(RecordBatchHeader.CurrentMagic);
             if (distance < 0)

@@ -25,20 +25,20 @@ internal static class DamagedFiles
     /// <summary>Copies a segment from a position on, and makes the copy durable.</summary>
     /// <param name="offset">The first offset that belongs at the position.</param>
     public static void SaveCopyOfTail(IDisk disk, Segment segment, int position, long offset) =>
-        CopyTail(disk, segment, position, FindUnusedPath(disk, segment.Folder, offset));
+        CopyRange(disk, segment, position, segment.Size, FindUnusedPath(disk, segment.Folder, offset));
 
-    /// <summary>Copies a segment from a torn write on.</summary>
+    /// <summary>Copies a segment from a torn write up to the position <paramref name="end"/>.</summary>
     /// <returns>False if the copy would be too large, or a shortage has prevented it. No file is left then.</returns>
-    public static bool TrySaveTornTail(IDisk disk, Segment segment, int position, long offset) =>
+    public static bool TrySaveTornTail(IDisk disk, Segment segment, int position, int end, long offset) =>
         TryWriteFiles(disk, paths =>
         {
-            if (segment.Size - position > GetSpaceForTornWrites(disk, segment.Folder))
+            if (end - position > GetSpaceForTornWrites(disk, segment.Folder))
             {
                 return false;
             }
 
             paths.Add(FindUnusedPath(disk, segment.Folder, offset));
-            CopyTail(disk, segment, position, paths[^1]);
+            CopyRange(disk, segment, position, end, paths[^1]);
             return true;
         });
 
@@ -55,11 +55,11 @@ internal static class DamagedFiles
         }
 
         paths.Add(FindUnusedPath(disk, first.Folder, offset));
-        CopyTail(disk, first, position, paths[^1]);
+        CopyRange(disk, first, position, first.Size, paths[^1]);
         foreach (var segment in segments.Skip(1).Where(segment => segment.Size > 0))
         {
             paths.Add(FindUnusedPath(disk, segment.Folder, segment.BaseOffset));
-            CopyTail(disk, segment, position: 0, paths[^1]);
+            CopyRange(disk, segment, position: 0, segment.Size, paths[^1]);
         }
 
         disk.SyncFolder(first.Folder);
@@ -112,12 +112,12 @@ internal static class DamagedFiles
         }
     }
 
-    private static void CopyTail(IDisk disk, Segment segment, int position, string path)
+    private static void CopyRange(IDisk disk, Segment segment, int position, int end, string path)
     {
         using var copy = disk.Open(path, FileOpenMode.ReadWrite);
-        var chunk = new byte[Math.Min(ChunkBytes, segment.Size - position)];
+        var chunk = new byte[Math.Min(ChunkBytes, end - position)];
         var readPosition = position;
-        while (readPosition < segment.Size)
+        while (readPosition < end)
         {
             var bytesRead = segment.File.Read(readPosition, chunk);
             if (bytesRead <= 0)
