@@ -19,12 +19,15 @@ internal sealed class Library(string name, Process process) : IDisposable
 
     private static readonly TimeSpan Timeout = TimeSpan.FromMinutes(5);
 
+    /// <summary>Not the path of this process, which may be <c>dotnet</c>.</summary>
+    private static readonly string OwnProgram = Path.Combine(AppContext.BaseDirectory, "bench-streams");
+
     public string Name => name;
 
     public long PeakMegabytes => process.PeakWorkingSet64 >> 20;
 
     public static Library StartMilena(Row row, bool isExactlyOnce) =>
-        Start(Milena, Environment.ProcessPath!, ["passes", row.Topology, $"{row.StateMegabytes}", $"{isExactlyOnce}"]);
+        Start(Milena, OwnProgram, ["passes", row.Topology, $"{row.StateMegabytes}", $"{isExactlyOnce}"]);
 
     /// <param name="libraries">The folder with Kafka's jars.</param>
     /// <param name="folder">A temporary folder, for the compiled classes.</param>
