@@ -56,6 +56,25 @@ public sealed class ConnectGuideTests(SharedReader shared)
     }
 
     [SkippableFact]
+    public void A_webhook_turns_a_request_into_a_record()
+    {
+        Clients.Require("curl", "apt-get install curl");
+        const string shownAddress = "127.0.0.1:8089";
+        var address = $"127.0.0.1:{FreePorts.One()}";
+        var page = Page.Guide("connect/http");
+        var reader = shared.Reader;
+        var settings = page.GetSingleBlock("json", "WebhookSourceConnector").With(shownAddress, address);
+        File.WriteAllText(Path.Combine(reader.Run("pwd").TrimEnd(), "hooks.json"), settings.Text);
+        reader.Run(page.GetSingleBlock("bash", "milena connect apply"));
+        reader.RunUntil(new CodeBlock("bash", "milena connect status shipments-hooks"), RunningTask);
+
+        var printed = reader.Run(page.GetSingleBlock("bash", "curl").With(shownAddress, address));
+
+        Assert.Contains("""{"id":1}""", printed, StringComparison.Ordinal);
+        reader.Run("milena connect delete shipments-hooks --yes");
+    }
+
+    [SkippableFact]
     public void A_standalone_worker_reads_a_file_into_a_topic()
     {
         var page = Page.Guide("connect/standalone");

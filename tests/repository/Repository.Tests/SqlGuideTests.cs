@@ -89,6 +89,7 @@ public sealed class SqlGuideTests(SharedReader shared)
 
         Assert.Equal(["LOGGER,ERRORMESSAGE,CAUSE"], Run(reader, SqlOf("server")));
         reader.Run(page.GetSingleBlock("bash", "curl").With("127.0.0.1:8088", reader.SqlAddress));
+        reader.Run(Page.Guide("sql/dialects").GetSingleBlock("bash", "curl").With("127.0.0.1:8088", reader.SqlAddress));
         RunPsqlExamples(reader, postgresPort);
     }
 
