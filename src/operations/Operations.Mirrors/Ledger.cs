@@ -17,6 +17,11 @@ internal readonly record struct LedgerChange<TKey>(TKey Key, string? Value);
 /// A digest of each copied value is stored in a mark, a key-value entry in the mirror's metadata. Before a change, the
 /// mark is set to <c>new/former</c>; afterwards, to <c>new</c>. If the supervisor crashes in between, both digests
 /// match, so the state is not mistaken for a local edit or deletion.
+/// <para>
+/// After the last cutover, the source may be dismantled, so what it deletes stays here with the mark <c>kept</c>. The
+/// exception is a value that first arrived after that cutover, such as a temporary grant. Its digest has the prefix
+/// <c>late/</c>, which matches no value in any release.
+/// </para>
 /// </remarks>
 internal sealed class Ledger<TKey>
     where TKey : notnull
@@ -24,14 +29,15 @@ internal sealed class Ledger<TKey>
     private const int MaxMarksPerWrite = 1000;
     private const int DigestBytes = 12;
     private const string Absent = "";
+    private const string Kept = "kept";
+    private const string Late = "late";
 
     private readonly MirrorContext _context;
     private readonly Func<TKey, string> _getMarkName;
     private readonly Dictionary<string, string> _marks;
     private readonly Dictionary<string, string?> _markUpdates = [];
-
-    /// <summary>After the last cutover, the source may be dismantled. What it deletes becomes a local value.</summary>
-    private readonly bool _keepsDeleted;
+    private readonly HashSet<string> _lateMarkNames = [];
+    private readonly bool _isCutOver;
 
     /// <param name="kind">The prefix of this ledger's mark names.</param>
     /// <param name="partsOf">Returns the strings that together identify a key.</param>
@@ -42,7 +48,7 @@ internal sealed class Ledger<TKey>
         IReadOnlyDictionary<TKey, string> here, bool isComplete = true)
     {
         _context = context;
-        _keepsDeleted = context.Topics.Count > 0 && context.Topics.All(topic => topic.State == MirrorState.Switched);
+        _isCutOver = context.Topics.Count > 0 && context.Topics.All(topic => topic.State == MirrorState.Switched);
         _getMarkName = key =>
         {
             var identity = string.Concat(partsOf(key).Select(part => $"{part?.Length}:{part}"));
@@ -73,6 +79,9 @@ internal sealed class Ledger<TKey>
     /// <summary>Values here that the mirror has not put there.</summary>
     public HashSet<TKey> CreatedLocally { get; } = [];
 
+    /// <summary>Copies that stay, because the source has deleted them only after the last cutover.</summary>
+    public List<TKey> Leftovers { get; } = [];
+
     /// <summary>
     /// Applies a subset of <see cref="Changes"/>. Call it even with no changes, because it also updates stale marks.
     /// </summary>
@@ -94,7 +103,8 @@ internal sealed class Ledger<TKey>
                 try
                 {
                     await apply(change).ConfigureAwait(false);
-                    done[_getMarkName(change.Key)] = change.Value is null ? null : ComputeDigest(change.Value);
+                    var name = _getMarkName(change.Key);
+                    done[name] = change.Value is null ? null : FormatMark(name, ComputeDigest(change.Value));
                 }
                 catch (ClientException e)
                 {
@@ -107,8 +117,12 @@ internal sealed class Ledger<TKey>
 
         return rejected;
 
-        string? FormatPendingMark(LedgerChange<TKey> change) =>
-            $"{ComputeDigest(change.Value)}/{_marks.GetValueOrDefault(_getMarkName(change.Key), Absent).Split('/')[^1]}";
+        string? FormatPendingMark(LedgerChange<TKey> change)
+        {
+            var name = _getMarkName(change.Key);
+            var formerDigest = _marks.GetValueOrDefault(name, Absent).Split('/')[^1];
+            return $"{ComputeDigest(change.Value)}/{FormatMark(name, formerDigest)}";
+        }
     }
 
     private static string ComputeDigest(string? text)
@@ -122,19 +136,24 @@ internal sealed class Ledger<TKey>
         return Convert.ToHexStringLower(hash.AsSpan(0, DigestBytes));
     }
 
+    private string FormatMark(string name, string digest) =>
+        _lateMarkNames.Contains(name) ? $"{Late}/{digest}" : digest;
+
     private void CompareValue(TKey key, string? source, string? local)
     {
         var name = _getMarkName(key);
-        var localDigest = ComputeDigest(local);
-        var copiedDigests = _marks.GetValueOrDefault(name, Absent).Split('/');
-        if (copiedDigests.Length > 1 && copiedDigests[0] == localDigest)
+        var markParts = _marks.GetValueOrDefault(name, Absent).Split('/');
+        var isNew = local is null && markParts is [Absent];
+        var isLate = _isCutOver && (isNew || markParts.Contains(Late));
+        if (isLate)
         {
-            // An earlier change was applied but not confirmed.
-            _markUpdates[name] = local is null ? null : localDigest;
+            _lateMarkNames.Add(name);
         }
 
-        var isKept = source is null && _keepsDeleted;
-        if (copiedDigests.Contains(localDigest) && !isKept)
+        RefreshMark(name, markParts, local);
+        var isUnchangedCopy = markParts.Contains(ComputeDigest(local));
+        var isKept = source is null && _isCutOver && !isLate;
+        if (isUnchangedCopy && !isKept)
         {
             if (source != local)
             {
@@ -149,13 +168,34 @@ internal sealed class Ledger<TKey>
             CreatedLocally.Add(key);
         }
 
-        if (source is null)
+        var wasCopied = isUnchangedCopy || markParts is [Kept];
+        if (source is null && wasCopied)
+        {
+            _markUpdates[name] = Kept;
+            Leftovers.Add(key);
+        }
+        else if (source is null)
         {
             _markUpdates[name] = null;
         }
         else if (source != local)
         {
             Differences.Add(key);
+        }
+    }
+
+    private void RefreshMark(string name, string[] markParts, string? local)
+    {
+        var localDigest = ComputeDigest(local);
+        if (markParts.Length > 1 && markParts[0] == localDigest)
+        {
+            // An earlier change was applied but not confirmed.
+            _markUpdates[name] = local is null ? null : FormatMark(name, localDigest);
+        }
+        else if (markParts is [Late, var copiedDigest])
+        {
+            // The prefix ends with a failback, so that the next cutover keeps the value like any other.
+            _markUpdates[name] = FormatMark(name, copiedDigest);
         }
     }
 

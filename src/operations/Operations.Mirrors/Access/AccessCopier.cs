@@ -127,6 +127,7 @@ internal sealed class AccessCopier : IMirrorCopier
         notes.AddRange(
             rejected.Select(entry => new MirrorNote(RuleText.Of(entry.Key), entry.Error.Message, IsWarning: true)));
         notes.AddRange(sourceRules.Except(ledger.Differences).Select(guard.FindEffectOnOwnTopics).OfType<MirrorNote>());
+        notes.AddRange(ledger.Leftovers.Select(DescribeLeftover));
         return notes;
 
         async Task ApplyChangeAsync(LedgerChange<AclRule> change)
@@ -151,6 +152,11 @@ internal sealed class AccessCopier : IMirrorCopier
                 rule.Host,
             ];
     }
+
+    private static MirrorNote DescribeLeftover(AclRule rule) => new(
+        RuleText.Of(rule),
+        $"The source has deleted it after the last cutover, so it stays. "
+            + $"To delete it: {RuleText.CommandToDelete(rule)}");
 
     private static MirrorNote? FindObjection(RuleGuard guard, LedgerChange<AclRule> change) =>
         change.Value is null ? guard.FindObjectionToDeleting(change.Key) : guard.FindObjectionToAdding(change.Key);

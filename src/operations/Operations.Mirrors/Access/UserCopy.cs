@@ -35,7 +35,8 @@ internal static class UserCopy
             entry => new MirrorNote(FormatSubject(entry.Key.User), entry.Error.Message, IsWarning: true));
         var divergedKeys = changesByIsBlocked[true].Select(change => change.Key).Concat(ledger.Differences);
         var divergedUsers = divergedKeys.Select(key => key.User).Distinct();
-        return [.. failures, .. divergedUsers.Select(ExplainDivergence)];
+        var leftoverUsers = ledger.Leftovers.Select(key => key.User).Distinct();
+        return [.. failures, .. divergedUsers.Select(ExplainDivergence), .. leftoverUsers.Select(DescribeLeftover)];
 
         bool IsAdministrator(string user) => administrators.Contains($"User:{user}");
 
@@ -89,6 +90,11 @@ internal static class UserCopy
                     FormatSubject(user), $"{reason} Set one here with milena user set.", IsWarning: true))
             .ToList();
     }
+
+    private static MirrorNote DescribeLeftover(string user) => new(
+        FormatSubject(user),
+        "The source has deleted its password after the last cutover, so it stays. "
+            + $"To delete the user: milena user delete {Diagnostics.Checks.QuoteForShell(user)}");
 
     private static string FormatSubject(string user) => $"user {user}";
 

@@ -131,6 +131,66 @@ public sealed class MirroredAccessTests
     }
 
     [Fact]
+    public async Task After_the_last_cutover_new_access_is_revoked_with_the_source_and_older_access_stays_with_a_note()
+    {
+        await using var sourceBroker = await StartAsync("source-secret", "orders");
+        await using var targetBroker = await StartAsync("own-secret", "private");
+        var source = sourceBroker.Client.Admin;
+        var target = targetBroker.Client.Admin;
+        await GrantAsync("ann");
+        await target.StartMirrorAsync(
+            "old",
+            TwoClusters.SettingsOf(sourceBroker, "orders", [("access", "true"), .. Login("admin", "source-secret")]));
+        await targetBroker.WhenReportedAsync("old", RoundKinds.Topics, report => report.Topics.Count == 1);
+        await target.SwitchMirrorAsync("old", ["orders"], now: false, Wait.Timeout);
+        await GrantAsync("guest");
+        await GrantAsync("kim");
+        await AssertAccessAsync("ann", "guest", "kim");
+        await source.SetScramPasswordAsync("guest", "second", iterations: 4096);
+        await AssertAccessAsync("ann", "guest", "kim");
+
+        await RevokeAsync("ann");
+        await RevokeAsync("guest");
+        await AssertAccessAsync("ann", "kim");
+
+        // A failback does not repeat the deletion, and the next cutover protects all that has arrived before it.
+        await target.HandBackMirrorTopicsAsync("old", ["orders"], Wait.Timeout);
+        await AssertAccessAsync("ann", "kim");
+        await target.SwitchMirrorAsync("old", ["orders"], now: false, Wait.Timeout);
+        await RevokeAsync("kim");
+        await AssertAccessAsync("ann", "kim");
+        await target.DeleteUserAsync("kim");
+        await target.DeleteRuleAsync(CreateRule("kim"));
+        await AssertAccessAsync("ann");
+        var notes = (await targetBroker.StatusAsync("old")).Rounds.SelectMany(round => round.Notes)
+            .Where(note => note.Text.Contains("after the last cutover", StringComparison.Ordinal));
+        Assert.Equal(
+            [(RuleText.Of(CreateRule("ann")), false), ("user ann", false)],
+            notes.Select(note => (note.Subject, note.IsWarning)));
+
+        static AclRule CreateRule(string user) => Reads with { Principal = $"User:{user}", ResourceName = "*" };
+
+        async Task GrantAsync(string user)
+        {
+            await source.SetScramPasswordAsync(user, "first", iterations: 4096);
+            (await source.CreateAclsAsync([CreateRule(user)])).ThrowIfFailed();
+        }
+
+        async Task RevokeAsync(string user)
+        {
+            await source.DeleteUserAsync(user);
+            await source.DeleteRuleAsync(CreateRule(user));
+        }
+
+        async Task AssertAccessAsync(params string[] users)
+        {
+            await targetBroker.RunRoundAsync("old", MirrorEvents.Access);
+            Assert.Equal(users.Select(CreateRule).ToHashSet(), (await target.DescribeAclsAsync()).ToHashSet());
+            Assert.Equal(users.Append("admin").ToHashSet(), (await target.DescribeScramUsersAsync()).Keys.ToHashSet());
+        }
+    }
+
+    [Fact]
     public void Rules_that_could_lock_out_administrators_are_not_added_and_neither_is_what_they_limit()
     {
         var creates = new AclRule(AclResourceType.Cluster, Cluster, "User:*", AclOperation.Create);
