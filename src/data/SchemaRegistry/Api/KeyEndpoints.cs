@@ -16,9 +16,6 @@ internal sealed class KeyEndpoints(KeyLog log, RegistryOptions options, ILogger 
     private const string KekRoute = KeksRoute + "/{name}";
     private const string DeksRoute = KekRoute + "/deks/{subject}";
 
-    /// <summary>How long serializers keep a key by default.</summary>
-    private const long KeyMaxAgeMs = TimeSpan.MillisecondsPerMinute;
-
     /// <summary>Twice the time for which serializers use <see cref="Kek.EarlyErasures"/> without asking.</summary>
     private static readonly TimeSpan EarlyErasureDelay = TimeSpan.FromSeconds(1);
 
@@ -277,7 +274,7 @@ internal sealed class KeyEndpoints(KeyLog log, RegistryOptions options, ILogger 
             {
                 var decision = KeyChanges.ChangeDeks(state, path, action, isRepeated, NowMs);
                 var deks = KeyChanges.FindDeks(state, path, withDeleted: true);
-                mayBeCached |= deks.Any(dek => NowMs - dek.DeletedAtMs < KeyMaxAgeMs);
+                mayBeCached |= deks.Any(dek => dek.MayBeCached(NowMs));
                 isRepeated = true;
                 var erasures = action == KeyAction.DeleteForGood ? deks.Select(KeyState.ToErasureRecord) : [];
                 var records = erasures.Concat(decision.Records);

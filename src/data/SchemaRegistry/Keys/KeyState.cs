@@ -43,10 +43,13 @@ internal sealed record Dek(
     long? Ts,
     bool? Deleted)
 {
+    /// <summary>How long serializers keep a key by default.</summary>
+    private const long KeyMaxAgeMs = TimeSpan.MillisecondsPerMinute;
+
     /// <summary>The source, KEK and fork from which a mirror has the key. Only they may delete it.</summary>
     public string? CopiedFrom { get; init; }
 
-    /// <summary>When it was deleted softly, in milliseconds since 1970.</summary>
+    /// <summary>When this registry stored its soft deletion, in milliseconds since 1970.</summary>
     public long? DeletedAtMs { get; init; }
 
     /// <summary>Only the subject may contain a slash, so the text is unambiguous.</summary>
@@ -55,6 +58,9 @@ internal sealed record Dek(
 
     /// <summary>The subject of the schemas. The key of one owner's data is kept under <c>subject@owner</c>.</summary>
     public static string RemoveOwner(string subject) => subject.Split('@', 2)[0];
+
+    /// <summary>Whether a writer may still encrypt with the key, because it has not seen a soft deletion.</summary>
+    public bool MayBeCached(long nowMs) => Deleted != true || nowMs - DeletedAtMs < KeyMaxAgeMs;
 
     /// <summary>Names the record of the key's permanent deletion. It reveals neither the key nor its owner.</summary>
     public RecordKey ComputeErasureKey()

@@ -14,6 +14,8 @@ internal sealed class KeyMirror(KeyLog log, RemoteKeys source, string sourceName
 {
     private const int MaxKeysPerWrite = 200;
 
+    private static long NowMs => TimeProvider.System.GetUtcNow().ToUnixTimeMilliseconds();
+
     /// <param name="follows">Whether the source is authoritative for the keys of a subject.</param>
     public async Task<List<SchemaNote>> CopyFromSourceAsync(Func<string, bool> follows, CancellationToken cancellation)
     {
@@ -158,7 +160,8 @@ internal sealed class KeyMirror(KeyLog log, RemoteKeys source, string sourceName
         foreach (var dek in deks)
         {
             var local = state.FindDek(dek.Key);
-            var copy = dek with { CopiedFrom = origin };
+            long? deletedAtMs = dek.Deleted == true ? local?.DeletedAtMs ?? NowMs : null;
+            var copy = dek with { CopiedFrom = origin, DeletedAtMs = deletedAtMs };
             var mayReplace = local is null || HasSameMaterial(local, dek);
             if (mayReplace && local != copy)
             {
@@ -188,12 +191,27 @@ internal sealed class KeyMirror(KeyLog log, RemoteKeys source, string sourceName
             }
             else if (listed.ContainsKey(dek.Key) || await source.IsGoneAsync(dek, cancellation))
             {
-                await WriteRecordsAsync(
-                    state => state.FindDek(dek.Key) == dek ? [new(dek.Key, null)] : [], cancellation);
+                await WriteRecordsAsync(state => DecideErasure(state, dek), cancellation);
             }
         }
 
         return kept;
+    }
+
+    private static IEnumerable<KeyRecord> DecideErasure(KeyState state, Dek dek)
+    {
+        if (state.FindDek(dek.Key) != dek)
+        {
+            yield break;
+        }
+
+        yield return new(dek.Key, null);
+        var hasOwner = Dek.RemoveOwner(dek.Subject!) != dek.Subject;
+        if (hasOwner && dek.MayBeCached(NowMs) && state.Keks.TryGetValue(dek.KekName!, out var kek))
+        {
+            // This record is the last, so that a writer which sees it cannot fetch the old key again.
+            yield return KeyChanges.CountEarlyErasure(kek);
+        }
     }
 
     private async Task WriteRecordsAsync(Func<KeyState, IEnumerable<KeyRecord>> decide, CancellationToken token) =>

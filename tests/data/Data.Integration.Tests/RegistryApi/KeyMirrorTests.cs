@@ -57,6 +57,31 @@ public sealed class KeyMirrorTests(MilenaFixture milena) : IClassFixture<MilenaF
         }
     }
 
+    [Theory]
+    [InlineData("a-value@1", false, 1)]
+    [InlineData("a-value@1", true, 1)]
+    [InlineData("a-value", false, 0)]
+    public async Task A_copied_erasure_makes_writers_fetch_the_keys_of_owners_again(
+        string subject, bool seesSoftDeletion, int expectedCount)
+    {
+        var key = new KeyName(subject);
+        await RegisterRuleAsync();
+        await AddAsync(_source, key, "AAAA");
+        await CopyAsync();
+        if (seesSoftDeletion)
+        {
+            await _source.DeleteAsync(key.Path);
+            await CopyAsync();
+        }
+
+        await ForgetAsync(_source, key);
+        await CopyAsync();
+        await CopyAsync();
+
+        Assert.Null(await FindMaterialAsync(_target, key));
+        Assert.Equal(expectedCount, (int?)(await _target.GetAsync($"{Keks}/k?erasures=true")).Json["earlyErasures"]);
+    }
+
     [Fact]
     public async Task A_reader_gets_a_key_before_its_round_and_an_error_while_the_source_is_down()
     {
