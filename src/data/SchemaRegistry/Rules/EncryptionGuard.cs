@@ -145,6 +145,47 @@ internal static class EncryptionGuard
         return FindUntaggedField(counts, schema, rules) is { } field ? $"the field '{field}'" : null;
     }
 
+    /// <summary>Finds a rule that encrypts nothing in a version, although it seems to be meant for it.</summary>
+    /// <param name="config">The subject's effective settings.</param>
+    /// <returns>Null if there is none, or if the schema cannot be read.</returns>
+    public static SchemaRule? FindIdleRule(
+        SchemaReader reader, RegistryState state, SchemaVersion version, SubjectConfig config)
+    {
+        if (SchemaRules.Of(version.Metadata, version.RuleSet) is not { Encrypts: true } rules
+            || reader.TryRead(state, version) is not { } schema
+            || rules.FindUnusedEncryption(schema) is not { } unused)
+        {
+            return null;
+        }
+
+        var ruleTags = rules.DomainRules.SelectMany(rule => rule.Tags);
+        var hasTagWithoutRule = FieldTags.List(schema, rules).SelectMany(field => field.Tags).Except(ruleTags).Any();
+        if (hasTagWithoutRule)
+        {
+            return unused;
+        }
+
+        // A rule from the settings may be meant for other subjects, and one that has worked for a removed field.
+        var fromSettings = SchemaRules.Of(null, DataContract.MergeRules(config.DefaultRuleSet, config.OverrideRuleSet));
+        var fromVersions = state.LiveVersionsOf(version.Subject).SelectMany(old => ListProvenRules(reader, state, old));
+        var inherited = fromVersions.Concat(fromSettings?.Encrypting ?? []).Select(rule => rule.Name).ToHashSet();
+        var ownRules = SchemaRules.Of(version.Metadata, DataContract.WithoutRules(version.RuleSet, inherited));
+        return ownRules?.FindUnusedEncryption(schema);
+    }
+
+    /// <returns>The encrypting rules of a version if all of them have a field; otherwise none.</returns>
+    private static IEnumerable<SchemaRule> ListProvenRules(
+        SchemaReader reader, RegistryState state, SchemaVersion version)
+    {
+        if (SchemaRules.Of(version.Metadata, version.RuleSet) is not { } rules
+            || reader.TryRead(state, version) is not { } schema)
+        {
+            return [];
+        }
+
+        return rules.FindUnusedEncryption(schema) is null ? rules.Encrypting : [];
+    }
+
     /// <returns>The name of a field that only the latest version encrypts; null if there is none.</returns>
     private static string? FindUntaggedField(
         Dictionary<string, (int Encrypted, int Clear)> latestCounts, ParsedSchema schema, SchemaRules? rules)

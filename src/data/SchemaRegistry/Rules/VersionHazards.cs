@@ -6,7 +6,7 @@ namespace Milena.SchemaRegistry.Rules;
 
 /// <summary>
 /// Finds live versions that are compatible with their subject's newest, but give wrong values or leave data in clear.
-/// Thread-safe.
+/// Also notes the rules of a newest version that encrypt nothing. Thread-safe.
 /// </summary>
 /// <remarks>
 /// The registry cannot know whether a version is still in use. An operator says that it is not by setting
@@ -32,7 +32,7 @@ internal sealed class VersionHazards(SchemaReader reader)
             return known;
         }
 
-        var warnings = new List<ServiceWarning>();
+        var found = new List<ServiceWarning>();
         var checks = 0;
         foreach (var subject in state.Subjects.Keys.Where(name => NeedsCheck(state, name)))
         {
@@ -50,9 +50,11 @@ internal sealed class VersionHazards(SchemaReader reader)
                 _bySubject.AddOrUpdate(versions, result);
             }
 
-            warnings.AddRange(result.Warnings.Take(MaxWarnings - warnings.Count));
+            found.AddRange(result.Warnings);
         }
 
+        // Notices come last, so that they displace no alert.
+        var warnings = found.OrderBy(warning => warning.IsNotice).Take(MaxWarnings).ToList();
         if (checks <= MaxChecksPerCall)
         {
             _byState.AddOrUpdate(state, warnings);
@@ -63,13 +65,15 @@ internal sealed class VersionHazards(SchemaReader reader)
 
     private static bool NeedsCheck(RegistryState state, string subject)
     {
-        if (state.VersionsOf(subject).Count < 2 || state.LiveVersionsOf(subject).LastOrDefault() is not { } latest)
+        if (state.LiveVersionsOf(subject).LastOrDefault() is not { } latest)
         {
             return false;
         }
 
+        var mayChangeUnits = state.VersionsOf(subject).Count > 1 && MayHaveUnits(latest);
+
         // Imported versions raise their alerts at their source.
-        var mayHaveHazards = latest.RuleSet is not null || MayHaveUnits(latest);
+        var mayHaveHazards = latest.RuleSet is not null || mayChangeUnits;
         return mayHaveHazards && !Levels.IsImportMode(Levels.GetEffectiveMode(state, subject));
     }
 
@@ -84,12 +88,17 @@ internal sealed class VersionHazards(SchemaReader reader)
         return new SubjectConfig(subject, config.CompatibilityLevel, CompatibilityGroup: config.CompatibilityGroup)
         {
             AcceptedVersion = config.AcceptedVersion,
+            DefaultRuleSet = config.DefaultRuleSet,
+            OverrideRuleSet = config.OverrideRuleSet,
         };
     }
 
     private static string SuggestAcceptance(SchemaVersion latest) =>
-        $"Then end this alert: send the registry PUT /config/{Uri.EscapeDataString(latest.Subject)} with "
-        + $"{{\"acceptedVersion\": {latest.Version}}}. Keep the older versions, because their records need them.";
+        $"Then end this alert: {DescribeAcceptance(latest)}. Keep the older versions, because their records need them.";
+
+    private static string DescribeAcceptance(SchemaVersion latest) =>
+        $"send the registry PUT /config/{Uri.EscapeDataString(latest.Subject)} with "
+        + $"{{\"acceptedVersion\": {latest.Version}}}";
 
     private List<ServiceWarning> CheckSubject(RegistryState state, string subject, SubjectConfig config)
     {
@@ -102,7 +111,24 @@ internal sealed class VersionHazards(SchemaReader reader)
             .. FindClearData(state, latest, older).Take(1),
             .. FindLostEncryption(state, latest, older).Take(1),
             .. FindChangedUnits(state, latest, covered).Take(1),
+            .. FindIdleRule(state, latest, config),
         ];
+    }
+
+    /// <summary>Returns only a notice, because some teams send the same rules with every schema.</summary>
+    private IEnumerable<ServiceWarning> FindIdleRule(RegistryState state, SchemaVersion latest, SubjectConfig config)
+    {
+        var isAccepted = config.AcceptedVersion >= latest.Version;
+        if (isAccepted || EncryptionGuard.FindIdleRule(reader, state, latest, config) is not { } rule)
+        {
+            return [];
+        }
+
+        var problem = $"The rule '{rule.Name}' encrypts nothing in version {latest.Version} of the subject "
+            + $"'{latest.Subject}': no field has the tag {string.Join(" or ", rule.Tags)}.";
+        var remedy = "If a tag is misspelled or missing, register a corrected version. "
+            + $"Otherwise end this notice: {DescribeAcceptance(latest)}.";
+        return [new ServiceWarning($"idle rule of {latest.Subject}", problem, remedy) { IsNotice = true }];
     }
 
     private IEnumerable<ServiceWarning> FindClearData(

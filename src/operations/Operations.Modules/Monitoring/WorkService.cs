@@ -42,7 +42,8 @@ internal sealed class WorkService : INodeService
     public string[] ListUnownedQueries() => ReadNoteLines(SqlModule.UnownedQueriesNote);
 
     /// <inheritdoc cref="NodeReport.ServiceWarnings"/>
-    public IReadOnlyList<ServiceWarning> ListWarnings() => [.. _node.ListServiceWarnings().Take(MaxWarnings)];
+    public IReadOnlyList<ServiceWarning> ListWarnings() =>
+        [.. _node.ListServiceWarnings().OrderBy(warning => warning.IsNotice).Take(MaxWarnings)];
 
     public Task StartAsync(CancellationToken stopping) => Task.CompletedTask;
 

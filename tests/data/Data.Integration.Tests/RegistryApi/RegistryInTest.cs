@@ -60,6 +60,8 @@ internal sealed class RegistryInTest : IAsyncDisposable
             topic);
     }
 
+    public IReadOnlyList<Model.ServiceWarning> ListWarnings() => _server.ListWarnings();
+
     public Task<Response> GetAsync(string path) => SendAsync(HttpMethod.Get, path);
 
     public Task<Response> PostAsync(string path, JsonNode body) =>

@@ -112,6 +112,38 @@ public sealed class VersionHazardTests(MilenaFixture milena) : IClassFixture<Mil
         Assert.Empty(await ListAsync(registry));
     }
 
+    [Fact]
+    public async Task A_rule_that_has_never_encrypted_a_field_is_a_notice_until_it_is_accepted()
+    {
+        await using var registry = await StartAsync(milena.Broker);
+        await registry.PostAsync(Users, CreateUser("PIII", "CALL", ["PII"]));
+
+        Assert.Equal(
+            "The rule 'hide' encrypts nothing in version 1 of the subject 'users-value': no field has the tag PII.",
+            Assert.Single(await ListAsync(registry)));
+        Assert.True(registry.ListWarnings()[0].IsNotice);
+        await registry.PutAsync("/config/users-value", new JsonObject { ["acceptedVersion"] = 1 });
+        Assert.Empty(await ListAsync(registry));
+    }
+
+    [Fact]
+    public async Task An_inherited_rule_without_a_field_is_a_notice_only_beside_a_tag_without_a_rule()
+    {
+        await using var registry = await StartAsync(milena.Broker);
+        var rules = CreateUser("PII", "PII", ["PII"])["ruleSet"]!;
+        await registry.PutAsync("/config/:.shared:", new JsonObject { ["defaultRuleSet"] = rules.DeepClone() });
+        await registry.RegisterAsync(":.shared:untagged", CreateSale(scale: 2));
+        await registry.PostAsync("/subjects/:.shared:misspelled/versions", CreateUser("PIII", "PIII", []));
+
+        await registry.PostAsync(Users, CreateUser("PII", "PII", ["PII"]));
+        var withoutFields = Body("""{"type": "record", "name": "User", "fields": []}""");
+        withoutFields["ruleSet"] = rules.DeepClone();
+        Assert.Equal(200, (await registry.PostAsync(Users, withoutFields)).Status);
+        await registry.PostAsync("/subjects/own/versions", withoutFields);
+
+        Assert.Equal([":.shared:misspelled", "own"], (await ListAsync(registry)).Select(text => text.Split('\'')[3]));
+    }
+
     private static async Task<IEnumerable<string>> ListAsync(RegistryInTest registry)
     {
         await registry.Local.CatchUpAsync();
