@@ -47,6 +47,8 @@ public sealed class LocalRegistry : ISchemaRegistry, IAsyncDisposable
 
     internal VersionHazards Hazards { get; }
 
+    internal AmbiguousLookups AmbiguousLookups { get; } = new();
+
     internal SchemaReader Reader { get; } = new();
 
     internal Compatibility Compatibility { get; }

@@ -38,8 +38,9 @@ public sealed class RegistryServer : IAsyncDisposable
     /// <summary>The registry for use within this process. It lives as long as the server.</summary>
     public ISchemaRegistry Schemas => _registry;
 
-    /// <summary>Lists the subjects whose versions differ in units or encryption, from the state in memory.</summary>
-    public IReadOnlyList<Model.ServiceWarning> ListWarnings() => _registry.Hazards.List(_registry.Log.State);
+    /// <summary>Lists what may give readers wrong values or leave data in clear, from the state in memory.</summary>
+    public IReadOnlyList<Model.ServiceWarning> ListWarnings() =>
+        [.. _registry.Hazards.List(_registry.Log.State), .. _registry.AmbiguousLookups.Notices];
 
     /// <summary>
     /// Counts the live subjects and distinct live schemas in memory, without catching up with the topic.
@@ -111,7 +112,7 @@ public sealed class RegistryServer : IAsyncDisposable
         var log = registry.Log;
         var cache = new ResponseCache(log);
         new SubjectEndpoints(log, registry.Reader, registry.Registration, cache).Map(routes);
-        new SchemaEndpoints(log, registry.Reader, cache).Map(routes);
+        new SchemaEndpoints(log, registry.Reader, cache, registry.AmbiguousLookups).Map(routes);
         new SettingEndpoints(log).Map(routes);
         new CompatibilityEndpoints(log, registry.Compatibility).Map(routes);
         new KeyEndpoints(registry.Keys, log.Options, log.Logger).Map(routes);

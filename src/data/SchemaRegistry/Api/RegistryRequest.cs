@@ -101,7 +101,7 @@ internal static class RegistryRequest
     /// </remarks>
     public static string ResolveIdContext(this HttpContext context, RegistryState state, RegistryOptions options)
     {
-        if (context.PathValue("context") is null && context.GetQueryValue("subject") is null)
+        if (!context.NamesContextOrSubject())
         {
             return SubjectName.DefaultContext;
         }
@@ -114,6 +114,10 @@ internal static class RegistryRequest
 
         return SubjectName.ContextOf(subject);
     }
+
+    /// <summary>Whether a lookup by id says where the id comes from.</summary>
+    public static bool NamesContextOrSubject(this HttpContext context) =>
+        context.PathValue("context") is not null || context.GetQueryValue("subject") is not null;
 
     /// <summary>Whether a newer registry state could change the result of <see cref="ResolveIdContext"/>.</summary>
     public static bool CanIdContextChange(this HttpContext context, RegistryState state, RegistryOptions options)

@@ -8,7 +8,8 @@ using Milena.SchemaRegistry.Rules;
 namespace Milena.SchemaRegistry.Api;
 
 /// <summary>Paths below <c>/schemas</c>.</summary>
-internal sealed class SchemaEndpoints(RegistryLog log, SchemaReader reader, ResponseCache cache)
+internal sealed class SchemaEndpoints(
+    RegistryLog log, SchemaReader reader, ResponseCache cache, AmbiguousLookups ambiguousLookups)
 {
     public void Map(RegistryRoutes routes)
     {
@@ -175,6 +176,11 @@ internal sealed class SchemaEndpoints(RegistryLog log, SchemaReader reader, Resp
 
         var versions = state.ById.GetValueOrDefault(id) ?? throw RegistryErrors.SchemaNotFound(id.Id);
         var version = ChooseVersion(context, state, id, context.FilterVisibleVersions(versions));
+        if (log.Options.SearchesContexts && !context.NamesContextOrSubject())
+        {
+            ambiguousLookups.CheckLookup(state, version);
+        }
+
         return (state, reader.ReadAs(state, version, context.GetQueryValue("format")));
     }
 

@@ -144,6 +144,29 @@ public sealed class VersionHazardTests(MilenaFixture milena) : IClassFixture<Mil
         Assert.Equal([":.shared:misspelled", "own"], (await ListAsync(registry)).Select(text => text.Split('\'')[3]));
     }
 
+    [Theory]
+    [InlineData(true)]
+    [InlineData(false)]
+    public async Task With_context_search_a_lookup_that_two_contexts_could_answer_is_a_notice(bool searchesContexts)
+    {
+        await using var registry = await StartAsync(
+            milena.Broker, options: WithoutTimeouts with { SearchesContexts = searchesContexts });
+        await registry.RegisterAsync("same", "\"string\"");
+        await registry.RegisterAsync(":.west:same", "\"string\"");
+        await registry.RegisterAsync("other", "\"int\"");
+        await registry.RegisterAsync(":.west:users-value", "\"long\"");
+        await registry.GetAsync("/schemas/ids/1");
+        await registry.GetAsync("/schemas/ids/2?subject=other");
+        await registry.GetAsync("/contexts/.west/schemas/ids/2");
+        Assert.Empty(registry.ListWarnings());
+
+        Assert.Equal("\"int\"", (await registry.GetAsync("/schemas/ids/2/schema")).Text);
+
+        Assert.Equal(
+            searchesContexts,
+            registry.ListWarnings().Any(warning => warning.IsNotice && warning.Problem.Contains(":.west:users-value")));
+    }
+
     private static async Task<IEnumerable<string>> ListAsync(RegistryInTest registry)
     {
         await registry.Local.CatchUpAsync();
