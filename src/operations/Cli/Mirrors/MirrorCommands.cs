@@ -1,5 +1,6 @@
 using System.CommandLine;
 using Milena.Client;
+using Milena.Model;
 using Milena.Operations.Mirrors;
 using Milena.Wire;
 
@@ -247,7 +248,7 @@ internal static class MirrorCommands
                     session, mirror, topics, all, topic => CanFailBack(topic, finishes))
                     .ConfigureAwait(false);
                 WarnIfPaused(session, mirror, described, names);
-                WarnIfResultsStay(session, described, names);
+                await WarnIfResultsStayAsync(session, described, names).ConfigureAwait(false);
                 await setAside.RunIfRequestedAsync(session, described, names, timeout, isDryRun).ConfigureAwait(false);
                 string[] notes = [];
                 try
@@ -291,18 +292,52 @@ internal static class MirrorCommands
     private static bool CanFailBack(MirrorTopic topic, bool finishes) =>
         topic.State >= MirrorState.Switched || (finishes && topic.State == MirrorState.Following);
 
-    private static void WarnIfResultsStay(Session session, MirrorDescription mirror, IReadOnlyList<string> topics)
+    private static async Task WarnIfResultsStayAsync(
+        Session session, MirrorDescription mirror, IReadOnlyList<string> topics)
     {
+        if (!mirror.Settings.ContainsKey("groups"))
+        {
+            return;
+        }
+
         var staying = mirror.Topics.Where(topic => topic.State == MirrorState.Switched)
             .Select(topic => topic.Name)
             .Except(topics)
             .ToList();
-        if (staying.Count > 0 && mirror.Settings.ContainsKey("groups"))
+        if (staying.Count > 0)
         {
             PrintWarnings(
                 session, [$"Offsets of groups flow back without the results that are in: {FormatTopics(staying)}."]);
         }
+
+        var unmirrored = await ListUnmirroredTopicsAsync(session, mirror).ConfigureAwait(false);
+        if (unmirrored.Count > 0)
+        {
+            var names = FormatTopics(unmirrored);
+            PrintWarnings(session, [$"Offsets of groups flow back without any results in unmirrored topics: {names}."]);
+        }
     }
+
+    /// <summary>Lists the topics outside of a mirror to which this cluster's applications can write.</summary>
+    private static async Task<List<string>> ListUnmirroredTopicsAsync(Session session, MirrorDescription mirror)
+    {
+        var allMirrors = await session.Admin.DescribeMirrorsAsync().ConfigureAwait(false);
+        var readOnly = allMirrors.SelectMany(other => other.Topics).Where(topic => topic.State < MirrorState.Switched);
+        var topics = await session.Admin.ListTopicsAsync().ConfigureAwait(false);
+        return
+        [
+            .. topics.Select(topic => topic.Name)
+                .Where(IsApplicationTopic)
+                .Except(mirror.Topics.Concat(readOnly).Select(topic => topic.Name))
+                .Order(StringComparer.Ordinal),
+        ];
+    }
+
+    private static bool IsApplicationTopic(string name) =>
+        !name.StartsWith('_')
+        && StatefulFeatures.FindTopic(name) is not { IsPerSite: true }
+        && !name.EndsWith("ksql_processing_log", StringComparison.Ordinal)
+        && !name.Contains(".set-aside-", StringComparison.Ordinal);
 
     private static void WarnIfPaused(
         Session session, string mirror, MirrorDescription description, IReadOnlyList<string> topics)

@@ -122,6 +122,24 @@ public sealed class MirrorCommandTests(MilenaFixture milena) : CommandTest(milen
             run => run.Output.Contains(words, StringComparison.Ordinal));
     }
 
+    [Fact]
+    public async Task A_failback_names_the_topics_of_applications_that_only_the_target_has()
+    {
+        await using var source = await MilenaTestBroker.StartAsync(new TestBrokerOptions { Topics = ["orders"] });
+        await using var target = await MilenaTestBroker.StartAsync(new TestBrokerOptions
+        {
+            Topics = ["totals", "connect-offsets", "default_ksql_processing_log", "orders.set-aside-20270101-101307"],
+        });
+        await target.Client.Admin.StartMirrorAsync("old", TwoClusters.SettingsOf(source, "orders", ("groups", "*")));
+        await target.WhenReportedAsync("old", RoundKinds.Topics, status => status.Topics.Count == 1);
+        await target.Client.Admin.SwitchMirrorAsync("old", ["orders"], now: false, Wait.Timeout);
+
+        var failback = await Run.OfAsync(["mirror", "back", "old", "--all", "--server", target.BootstrapServers]);
+
+        Assert.Equal(
+            "milena: Offsets of groups flow back without any results in unmirrored topics: totals.\n", failback.Errors);
+    }
+
     [SkippableFact]
     public async Task Cutovers_and_failbacks_warn_of_results_and_state_that_stay()
     {
