@@ -9,6 +9,7 @@ using Milena.Host;
 using Milena.Host.Configuration;
 using Milena.Host.Modules;
 using Milena.Http;
+using Milena.Model;
 using Milena.Security;
 
 namespace Milena.Connect.Modules;
@@ -22,6 +23,7 @@ internal sealed class ConnectService(
     private Task _leaving = Task.CompletedTask;
     private TimeSpan? _leaveTimeout;
     private Func<IEnumerable<string>>? _listUnownedConnectors;
+    private Func<IEnumerable<ServiceWarning>>? _listWarnings;
 
     public override string Name => "connect";
 
@@ -50,6 +52,9 @@ internal sealed class ConnectService(
     public string? FormatUnownedConnectors() =>
         _listUnownedConnectors is { } list ? string.Join('\n', list()) : null;
 
+    public override IEnumerable<ServiceWarning> ListServerWarnings() =>
+        [.. base.ListServerWarnings(), .. _listWarnings?.Invoke() ?? []];
+
     protected override async Task StartServerAsync(IPEndPoint listen)
     {
         // Connect filters its own log, because users change its levels while the node runs.
@@ -68,6 +73,7 @@ internal sealed class ConnectService(
             Server.Open(_client, schemas.Cached(), Node.Cluster.System, Node.Time);
             _leaveTimeout = Server.LeaveTimeout;
             _listUnownedConnectors = Server.ListUnownedConnectors;
+            _listWarnings = Server.ListWarnings;
         }
         catch (ConfigException e)
         {

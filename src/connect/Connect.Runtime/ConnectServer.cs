@@ -112,6 +112,10 @@ public sealed class ConnectServer : IAsyncDisposable
             .Select(connector => connector.Name);
     }
 
+    /// <summary>Lists the worker's topics that have lost records while it was running.</summary>
+    public IEnumerable<Model.ServiceWarning> ListWarnings() =>
+        _opened.Task.IsCompletedSuccessfully ? OpenWorker.Store.ListWarnings() : [];
+
     /// <summary>Creates a connector, as <c>POST /connectors</c> does with this body.</summary>
     /// <exception cref="Api.ConfigException">The connector exists, or its settings are wrong.</exception>
     public async Task CreateConnectorAsync(JsonElement body, CancellationToken cancellation = default)

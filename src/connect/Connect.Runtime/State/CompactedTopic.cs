@@ -12,6 +12,7 @@ namespace Milena.Connect.Runtime;
 internal sealed partial class CompactedTopic : IStateLog
 {
     private readonly SharedTopic _topic;
+    private volatile bool _hasLostRecords;
 
     /// <param name="partitions">The partition count, used if the topic must be created.</param>
     /// <param name="apply">
@@ -30,10 +31,16 @@ internal sealed partial class CompactedTopic : IStateLog
         {
             Moved = _ => changed?.Invoke(),
             Failed = (error, _) => NotRead(logger, topic, error.Message),
-            Truncated = () => Truncated(logger, topic),
+            Truncated = ReportLoss,
             MaxBackoff = TimeSpan.FromSeconds(1),
         };
         _topic = new SharedTopic(client, followOptions, partitions);
+
+        void ReportLoss()
+        {
+            _hasLostRecords = true;
+            Truncated(logger, topic);
+        }
 
         void ApplyOrSkip(ConsumedRecord<string, byte[]> record)
         {
@@ -48,6 +55,9 @@ internal sealed partial class CompactedTopic : IStateLog
             }
         }
     }
+
+    /// <summary>Whether records that were applied are gone, so that a restarted worker has another state.</summary>
+    public bool HasLostRecords => _hasLostRecords;
 
     /// <inheritdoc cref="SharedTopic.OpenAsync"/>
     public Task OpenAsync(CancellationToken cancellation) => _topic.OpenAsync(cancellation);

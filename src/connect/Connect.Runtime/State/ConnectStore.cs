@@ -61,6 +61,25 @@ internal sealed class ConnectStore(MilenaClient client, ConnectOptions options, 
 
     public void NotifyCommitted() => _commits.Notify();
 
+    /// <summary>Warns of lost configurations and offsets. Lost statuses do no harm: tasks write them again.</summary>
+    public IEnumerable<ServiceWarning> ListWarnings()
+    {
+        if (_opening is not { IsCompletedSuccessfully: true } opened)
+        {
+            yield break;
+        }
+
+        if (opened.Result.Configs is CompactedTopic { HasLostRecords: true })
+        {
+            yield return DescribeLoss(options.ConfigTopic, "settings");
+        }
+
+        if (opened.Result.Offsets is OffsetTopic { HasLostRecords: true })
+        {
+            yield return DescribeLoss(options.OffsetTopic, "offsets");
+        }
+    }
+
     /// <summary>
     /// Creates the missing topics, and reads all of them. Retries for as long as the cluster does not respond.
     /// </summary>
@@ -220,6 +239,12 @@ internal sealed class ConnectStore(MilenaClient client, ConnectOptions options, 
             throw;
         }
     }
+
+    private static ServiceWarning DescribeLoss(string topic, string content) => new(
+        $"lost records of {topic}",
+        $"The topic {topic} has lost records that a running Connect worker has read, so workers may disagree about "
+            + $"the {content} of connectors.",
+        $"Note the connectors' {content}, restart the workers that ran during the loss, and repeat missing changes.");
 
     private void NotifyConfigsChanged()
     {

@@ -23,6 +23,9 @@ internal sealed class OffsetTopic : ISourceOffsets, IAsyncDisposable
         _opening = new Lazy<Task>(() => Task.Run(() => _records.OpenAsync(_stopping.Token)));
     }
 
+    /// <inheritdoc cref="CompactedTopic.HasLostRecords"/>
+    public bool HasLostRecords => _records.HasLostRecords;
+
     /// <summary>Retries for as long as the cluster does not respond.</summary>
     public Task OpenAsync(CancellationToken cancellation) => _opening.Value.WaitAsync(cancellation);
 
