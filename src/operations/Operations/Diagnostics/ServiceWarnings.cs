@@ -3,6 +3,9 @@ using Milena.Model;
 namespace Milena.Operations.Diagnostics;
 
 /// <summary>Reports what the nodes' services warn of, once for all nodes that see the same problem.</summary>
+/// <remarks>
+/// A node without a broker also reports its work without an owner here, because <c>milena doctor</c> cannot see it.
+/// </remarks>
 internal sealed class ServiceWarnings : ICheck
 {
     public IEnumerable<Finding> Check(Facts facts) =>
@@ -10,7 +13,8 @@ internal sealed class ServiceWarnings : ICheck
             .Concat(facts.ServiceWarnings)
             .Where(warning => !warning.IsNotice)
             .DistinctBy(warning => warning.About)
-            .Select(ToFinding);
+            .Select(ToFinding)
+            .Concat(UnownedWork.DescribeWork(facts.UnownedConnectors, facts.UnownedQueries));
 
     private static Finding ToFinding(ServiceWarning warning) => new(Danger.Warning, warning.Problem, warning.Remedy)
     {

@@ -6,9 +6,11 @@ namespace Milena.Operations.Diagnostics;
 /// </summary>
 internal sealed class UnownedWork : ICheck
 {
-    public IEnumerable<Finding> Check(Facts facts)
+    public IEnumerable<Finding> Check(Facts facts) => DescribeWork(
+        CollectNames(facts, report => report.UnownedConnectors), CollectNames(facts, report => report.UnownedQueries));
+
+    public static IEnumerable<Finding> DescribeWork(IReadOnlyList<string> connectors, IReadOnlyList<string> queries)
     {
-        var connectors = CollectNames(facts, report => report.UnownedConnectors);
         if (connectors is [var connector, ..])
         {
             yield return new Finding(
@@ -16,17 +18,22 @@ internal sealed class UnownedWork : ICheck
                 "These connectors have no owner, so they may use every topic that Service:connect may: "
                     + $"{Checks.Names(connectors)}.",
                 "As the user who is to own it, store each one's settings again: milena connect apply "
-                    + $"--set {Checks.QuoteForShell($"name={connector}")} {Checks.QuoteForShell(connector)}");
+                    + $"--set {Checks.QuoteForShell($"name={connector}")} {Checks.QuoteForShell(connector)}")
+            {
+                About = "unowned connectors",
+            };
         }
 
-        var queries = CollectNames(facts, report => report.UnownedQueries);
         if (queries is [var query, ..])
         {
             yield return new Finding(
                 Danger.Notice,
                 $"These queries have no owner, so they run whatever the users' ACLs say: {Checks.Names(queries)}.",
                 "As the user who is to own it, and may read its sources and write its sink, pause and resume each: "
-                    + $"milena sql -e {Checks.QuoteForShell($"PAUSE {query}; RESUME {query};")}");
+                    + $"milena sql -e {Checks.QuoteForShell($"PAUSE {query}; RESUME {query};")}")
+            {
+                About = "unowned queries",
+            };
         }
     }
 

@@ -14,7 +14,7 @@ namespace Milena.Operations.Tests.Diagnostics;
 
 /// <summary>The alerts of a Connect worker on a node without a broker.</summary>
 [Trait("Set", "Full")]
-public sealed class WorkerAlertTests : IDisposable
+public sealed class WorkerAlertTests(RuledCluster ruled) : IClassFixture<RuledCluster>, IDisposable
 {
     private readonly string _folder = Directory.CreateTempSubdirectory("milena-worker-alerts-").FullName;
 
@@ -47,6 +47,46 @@ public sealed class WorkerAlertTests : IDisposable
 
         var alert = await WaitForAlertAsync(node, $"ServiceWarnings lost records of {topic}");
         Assert.Equal(Danger.Warning, alert.Finding.Danger);
+    }
+
+    [Fact]
+    public async Task A_connector_without_an_owner_is_named_until_a_user_takes_it_over()
+    {
+        var rule = new AclRule(AclResourceType.Topic, "connect-configs", "Service:connect", AclOperation.All);
+        AclRule[] rules =
+        [
+            rule,
+            rule with { ResourceName = "connect-offsets" },
+            rule with { ResourceName = "connect-status" },
+            rule with { ResourceType = AclResourceType.Group, ResourceName = "*" },
+        ];
+        (await ruled.Broker.Client.Admin.CreateAclsAsync(rules)).ThrowIfFailed();
+        var login = Path.Combine(_folder, "admin.properties");
+        await File.WriteAllLinesAsync(
+            login,
+            [
+                "security.protocol=SASL_PLAINTEXT", "sasl.mechanism=SCRAM-SHA-512", "sasl.username=admin",
+                "sasl.password=secret",
+            ]);
+        await using (var open = await StartWorkerAsync(ruled.Broker, "--client-config", login))
+        {
+            await ApplyAsync(open, "early");
+        }
+
+        await using var node = await StartWorkerAsync(
+            ruled.Broker,
+            "--client-config", login,
+            "--set", "milena.security.strict=true",
+            "--set", "milena.http.authentication=basic",
+            "--set", "listener.name.http.plain.sasl.jaas.config=PlainLoginModule required user_admin=secret;",
+            "--set", "authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer");
+
+        var alert = await WaitForAlertAsync(node, "ServiceWarnings unowned connectors");
+        Assert.EndsWith("Service:connect may: early.", alert.Finding.Problem, StringComparison.Ordinal);
+
+        await File.AppendAllLinesAsync(login, ["basic.auth.user.info=admin:secret"]);
+        await ApplyAsync(node, "early", "--config", login);
+        await Wait.UntilAsync(() => ReadAlertsAsync(node), alerts => alerts.All(other => other.Id != alert.Id));
     }
 
     public void Dispose() => Directory.Delete(_folder, recursive: true);
