@@ -114,7 +114,7 @@ internal sealed class MockSearchEngine : SearchEngine
             var result = new JsonObject { ["status"] = status };
             if (error is not null)
             {
-                result["error"] = new JsonObject { ["type"] = error, ["reason"] = "as asked for" };
+                result["error"] = new JsonObject { ["type"] = error, ["reason"] = Explain(metadata!.AsObject()) };
             }
 
             items.Add(new JsonObject { [action] = result });
@@ -126,6 +126,21 @@ internal sealed class MockSearchEngine : SearchEngine
                 ["errors"] = items.Any(item => item!.AsObject().Single().Value!["error"] is not null),
                 ["items"] = items
             }.ToJsonString());
+    }
+
+    /// <summary>Words a version conflict as the engines do, because the sink reads the versions from it.</summary>
+    private string Explain(JsonObject metadata)
+    {
+        var id = (string?)metadata["_id"] ?? "";
+        var isStored = _documents.TryGetValue(((string)metadata["_index"]!, id), out var stored);
+        var given = (long?)metadata["version"];
+        if (!isStored || given is null || given > stored.Version)
+        {
+            return "as asked for";
+        }
+
+        return $"[{id}]: version conflict, current version [{stored.Version}] is higher or equal to the one "
+            + $"provided [{given}]";
     }
 
     private (int Status, string? Error) ApplyOperation(string action, JsonObject metadata, JsonObject? source)

@@ -84,6 +84,54 @@ public abstract class SearchSinkTests : IAsyncLifetime
     }
 
     [SkippableFact]
+    public async Task A_key_that_moves_to_a_partition_with_a_backlog_is_reported()
+    {
+        await using var sink = await StartAsync();
+        var oldValue = new Dictionary<object, object?> { ["n"] = 1L };
+        await sink.PutAsync(new SinkRecord(new RecordOrigin("orders", 1, 5), null, "moved", null, oldValue));
+        await sink.FlushAsync();
+
+        var backlog = Enumerable.Range(1, 9).Select(offset => Record("orders", offset, $"{offset}", ("n", 0L)));
+        await sink.PutAsync([Record("orders", 0, "moved", ("n", 2L)), .. backlog]);
+        await sink.FlushAsync();
+
+        Assert.Equal("""{"n":1}""", Engine.SourceOf("orders", "moved"));
+        Assert.Contains("updates are lost", sink.Reported.GetValueOrDefault("versions"), StringComparison.Ordinal);
+    }
+
+    [SkippableTheory]
+    [InlineData(1)]
+    [InlineData(7)]
+    [InlineData(2000)]
+    public async Task Records_that_overtake_each_other_or_are_read_again_are_not_reported(int batchSize)
+    {
+        SinkRecord[] records =
+            [.. Enumerable.Range(0, 40).Select(offset => Record("orders", offset, $"{offset % 3}", ("n", 0L)))];
+        for (var run = 0; run < 2; run++)
+        {
+            await using var sink = await StartAsync(("batch.size", $"{batchSize}"));
+            await sink.PutAsync(records);
+            await sink.FlushAsync();
+
+            Assert.DoesNotContain("versions", sink.Reported);
+        }
+    }
+
+    [SkippableFact]
+    public async Task A_late_version_from_a_header_is_not_reported_if_it_equals_the_offset()
+    {
+        await using var sink = await StartAsync(("external.version.header", "v"));
+
+        await sink.PutAsync(
+            Record("orders", 0, "a", ("n", 1L)) with { Headers = [new Header("v", null, 9L)] },
+            Record("orders", 1, "a", ("n", 2L)) with { Headers = [new Header("v", null, 1L)] });
+        await sink.FlushAsync();
+
+        Assert.Equal("""{"n":1}""", Engine.SourceOf("orders", "a"));
+        Assert.DoesNotContain("versions", sink.Reported);
+    }
+
+    [SkippableFact]
     public async Task Topics_merged_by_a_transform_do_not_overwrite_each_others_documents()
     {
         await using var sink = await StartAsync(("topic.key.ignore", "eu,us"));

@@ -7,4 +7,8 @@ namespace Milena.Connectors.Elasticsearch;
 /// then means that the server already has this record or a newer one. If false, a conflict means a concurrent change.
 /// </param>
 /// <param name="Lines">The operation's lines in a bulk request.</param>
-internal sealed record Operation(SinkRecord Record, string Target, string? Id, bool IsOnce, byte[] Lines);
+internal sealed record Operation(SinkRecord Record, string Target, string? Id, bool IsOnce, byte[] Lines)
+{
+    /// <summary>False if the operation has no version, or one from a header.</summary>
+    public bool HasOffsetAsVersion { get; init; }
+}

@@ -205,7 +205,10 @@ internal sealed class OperationFactory
         }
 
         return new Operation(
-            record, target, id, IsOnce: version is not null || action == "create", _buffer.WrittenSpan.ToArray());
+            record, target, id, IsOnce: version is not null || action == "create", _buffer.WrittenSpan.ToArray())
+        {
+            HasOffsetAsVersion = version is not null && _versionHeader.Length == 0,
+        };
     }
 
     private void EndLine()

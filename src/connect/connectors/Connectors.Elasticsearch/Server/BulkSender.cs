@@ -17,17 +17,25 @@ internal sealed class BulkSender(SearchServer server, VersionConflicts conflicts
     public async Task<IReadOnlyList<RejectedRecord>> SendAsync(
         IReadOnlyList<Operation> operations, CancellationToken cancellation)
     {
-        conflicts.TrackOffsets(operations);
         var errors = new List<RejectedRecord>();
         var retries = server.CreateRetryBudget();
-        await BatchSplitter.WriteAsync(
-            operations,
-            part => SendAsync(part, errors, retries, cancellation),
-            (operation, error) =>
-            {
-                errors.Add(new RejectedRecord(operation.Record, error.Message));
-                return ValueTask.CompletedTask;
-            });
+        conflicts.BeginRequest(operations);
+        try
+        {
+            await BatchSplitter.WriteAsync(
+                operations,
+                part => SendAsync(part, errors, retries, cancellation),
+                (operation, error) =>
+                {
+                    errors.Add(new RejectedRecord(operation.Record, error.Message));
+                    return ValueTask.CompletedTask;
+                });
+        }
+        finally
+        {
+            conflicts.EndRequest(operations);
+        }
+
         return errors;
     }
 

@@ -10,35 +10,68 @@ internal sealed class VersionConflicts(IPluginContext context)
     private const int MaxConflicts = 10_000;
 
     private readonly Lock _gate = new();
-    private readonly Dictionary<(string Topic, int Partition), long> _highestOffsets = [];
+
+    /// <summary>
+    /// For each document, its operations in flight and the highest offset that was sent since the first of them. The
+    /// task's limit on buffered records bounds it.
+    /// </summary>
+    private readonly Dictionary<Document, (int Count, long HighestOffset)> _documentsInFlight = [];
 
     /// <summary>The records that would explain the conflicts.</summary>
-    private readonly HashSet<(RecordOrigin Origin, string Target, string? Id)> _expectedRecords = [];
+    private readonly HashSet<(Document Document, long Offset)> _expectedRecords = [];
 
     private bool _isReported;
 
-    public void TrackOffsets(IReadOnlyList<Operation> operations)
+    /// <summary>Call it before the operations are sent, and <see cref="EndRequest"/> when they are done.</summary>
+    public void BeginRequest(IReadOnlyList<Operation> operations)
     {
         lock (_gate)
         {
-            foreach (var operation in operations)
+            foreach (var operation in operations.Where(operation => operation.HasOffsetAsVersion))
             {
                 var origin = operation.Record.Origin;
-                _highestOffsets[(origin.Topic, origin.Partition)] = origin.Offset;
-                _expectedRecords.Remove((origin, operation.Target, operation.Id));
+                var document = Document.Of(operation);
+                var (count, highestOffset) = _documentsInFlight.GetValueOrDefault(document);
+                _documentsInFlight[document] = (count + 1, Math.Max(highestOffset, origin.Offset));
+                _expectedRecords.Remove((document, origin.Offset));
+            }
+        }
+    }
+
+    public void EndRequest(IReadOnlyList<Operation> operations)
+    {
+        lock (_gate)
+        {
+            foreach (var document in operations.Where(operation => operation.HasOffsetAsVersion).Select(Document.Of))
+            {
+                var (count, highestOffset) = _documentsInFlight[document];
+                if (count == 1)
+                {
+                    _documentsInFlight.Remove(document);
+                }
+                else
+                {
+                    _documentsInFlight[document] = (count - 1, highestOffset);
+                }
             }
         }
     }
 
     public void AddConflict(Operation operation, long storedVersion)
     {
-        var origin = operation.Record.Origin;
+        if (!operation.HasOffsetAsVersion)
+        {
+            return;
+        }
+
+        var document = Document.Of(operation);
         lock (_gate)
         {
-            var mayBeOvertaken = storedVersion <= _highestOffsets[(origin.Topic, origin.Partition)];
-            if (!mayBeOvertaken && _expectedRecords.Count < MaxConflicts)
+            // Only a record for the same document supersedes this one. Other keys' offsets prove nothing.
+            var isSuperseded = storedVersion <= _documentsInFlight[document].HighestOffset;
+            if (!isSuperseded && _expectedRecords.Count < MaxConflicts)
             {
-                _expectedRecords.Add((origin with { Offset = storedVersion }, operation.Target, operation.Id));
+                _expectedRecords.Add((document, storedVersion));
             }
         }
     }
@@ -57,7 +90,14 @@ internal sealed class VersionConflicts(IPluginContext context)
     }
 
     private string DescribeConflicts() =>
-        $"Records for {_expectedRecords.First().Target} are ignored, because their documents have higher versions. "
-        + $"If keys have moved between partitions, updates are lost: set {SinkKeys.VersionHeader}. "
+        $"Records for {_expectedRecords.First().Document.Target} are ignored, because their documents have higher "
+        + $"versions. If keys have moved between partitions, updates are lost: set {SinkKeys.VersionHeader}. "
         + "If the records are only read again, this report ends when the task has caught up.";
+
+    /// <summary>A document, as one partition writes it.</summary>
+    private readonly record struct Document(string Topic, int Partition, string Target, string? Id)
+    {
+        public static Document Of(Operation operation) =>
+            new(operation.Record.Origin.Topic, operation.Record.Origin.Partition, operation.Target, operation.Id);
+    }
 }
