@@ -8,6 +8,8 @@ namespace Milena.Connectors.Tests.Postgres;
 [Trait("Set", "Full")]
 public sealed class CaptureWarningTests(DatabaseServers servers)
 {
+    private const string LoggingSubject = "logging without snapshot";
+
     [SkippableFact]
     public async Task Tables_that_share_a_topic_raise_an_alert()
     {
@@ -49,6 +51,50 @@ public sealed class CaptureWarningTests(DatabaseServers servers)
         await database.ReadAsync(1);
 
         Assert.Matches(@"updates, deletes\..*publish.via.partition.root", database.Notes["publication"]);
+        await database.DropSlotAsync();
+    }
+
+    [SkippableTheory]
+    [InlineData("snapshot.mode", "no_data")]
+    [InlineData("snapshot.mode", "never")]
+    [InlineData("snapshot.include.collection.list", "public.other")]
+    public async Task A_table_without_a_snapshot_gets_a_notice_if_it_was_unlogged(string setting, string value)
+    {
+        await using var database = new CapturedDatabase(servers, (setting, value));
+        database.Run("CREATE TABLE narrow (id INT PRIMARY KEY)", "CREATE TABLE wide (id INT PRIMARY KEY, a TEXT)");
+        database.Run("CREATE TABLE packed (id INT PRIMARY KEY, a TEXT)", "CREATE TABLE untouched (id INT)");
+        await database.StartAsync();
+        await database.WaitForStreamingAsync();
+
+        database.Run("VACUUM FULL packed", "ALTER TABLE wide SET UNLOGGED");
+        database.Run("ALTER TABLE narrow SET UNLOGGED", "ALTER TABLE narrow SET LOGGED");
+        await database.ReadNothingUntilAsync(() => database.Notes.ContainsKey(LoggingSubject));
+        Assert.EndsWith("Tables: public.narrow.", database.Notes[LoggingSubject]);
+
+        // That listing has lacked the other table, because a publication has no unlogged tables.
+        database.Run("ALTER TABLE wide SET LOGGED");
+        await database.ReadNothingUntilAsync(() => database.Notes[LoggingSubject]!.Contains("public.wide"));
+        Assert.EndsWith("Tables: public.narrow, public.wide.", database.Notes[LoggingSubject]);
+        Assert.Null(database.Failures[LoggingSubject]);
+        await database.DropSlotAsync();
+    }
+
+    [SkippableFact]
+    public async Task A_rewritten_table_gets_no_notice_if_the_publication_names_it()
+    {
+        await using var database = new CapturedDatabase(
+            servers, ("snapshot.mode", "no_data"), ("table.include.list", "public.t,public.later"));
+        database.Run("CREATE TABLE t (id INT PRIMARY KEY, a TEXT)", "CREATE PUBLICATION dbz_publication FOR TABLE t");
+        await database.StartAsync();
+        await database.WaitForStreamingAsync();
+
+        // The alert about the unpublished table comes and goes, which shows that the tables were listed again.
+        database.Run("ALTER TABLE t ALTER id TYPE BIGINT", "CREATE TABLE later (id INT PRIMARY KEY)");
+        await database.ReadNothingUntilAsync(() => database.Failures.GetValueOrDefault("tables") is not null);
+        database.Run("ALTER PUBLICATION dbz_publication ADD TABLE later");
+        await database.ReadNothingUntilAsync(() => database.Failures["tables"] is null);
+
+        Assert.DoesNotContain(LoggingSubject, database.Notes);
         await database.DropSlotAsync();
     }
 

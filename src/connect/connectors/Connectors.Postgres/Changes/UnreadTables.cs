@@ -12,6 +12,7 @@ internal sealed class UnreadTables(Server server, CaptureSettings settings, IPlu
 
     private readonly TableCatalog _catalog = new(server, settings);
     private readonly KeyNotes _keys = new(context);
+    private readonly LoggingNotes _logging = new(settings, context);
     private readonly ReplicationNotes _replication = new(settings, context);
     private (string? Sentence, bool IsFailure)? _reported;
 
@@ -48,14 +49,14 @@ internal sealed class UnreadTables(Server server, CaptureSettings settings, IPlu
     /// <param name="publication">Null in snapshot-only mode.</param>
     public async Task ReportAsync(NpgsqlConnection connection, string? publication, CancellationToken cancellation)
     {
+        var storedTables = await StoredTable.ListAsync(connection, settings, publication, cancellation);
         if (publication is not null)
         {
             await _replication.ReportAsync(connection, cancellation);
+            _logging.Report(storedTables);
         }
 
-        _keys.Report(
-            await StoredTable.ListAsync(connection, settings, publication, cancellation),
-            hasChanges: publication is not null);
+        _keys.Report(storedTables, hasChanges: publication is not null);
         var tables = await _catalog.ListAsync(connection, publication, cancellation);
         var unmatchedPatterns = settings.FindUnused(tables);
         var isFailure = false;

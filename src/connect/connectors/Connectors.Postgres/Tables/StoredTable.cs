@@ -62,7 +62,7 @@ internal sealed record StoredTable(
           own.oid IS NULL AND (s.reltoastrelid = 0 OR key.signature IS NULL OR key.unsent IS NOT NULL)
             AND NOT EXISTS (SELECT 1 FROM pg_catalog.pg_index x JOIN pg_catalog.pg_class f ON f.oid = x.indexrelid
               WHERE x.indrelid = s.oid AND f.relfilenode::int8 = s.relfilenode::int8 + 1),
-          s.reltoastrelid <> 0
+          s.reltoastrelid <> 0, own.oid IS NOT NULL
         FROM tree
         JOIN pg_catalog.pg_class c ON c.oid = named JOIN pg_catalog.pg_namespace n ON n.oid = c.relnamespace
         JOIN pg_catalog.pg_class s ON s.oid = stored AND s.relkind <> 'p' JOIN pg_catalog.pg_namespace sn ON sn.oid = s.relnamespace
@@ -109,6 +109,9 @@ internal sealed record StoredTable(
     public string? UnsentKeyColumns { get; init; }
 
     public bool HasDeferrableKey { get; init; }
+
+    /// <summary>The server refuses SET UNLOGGED for such a table.</summary>
+    public bool IsNamedInPublication { get; init; }
 
     /// <summary>Whether updates and deletes come with the whole old row.</summary>
     public bool HasFullIdentity { get; init; }
@@ -166,6 +169,7 @@ internal sealed record StoredTable(
                 Version = (ReadText(14)!, ReadText(15)!),
                 MayPauseLogging = reader.GetBoolean(16),
                 ShowsLoggingPauses = reader.GetBoolean(17),
+                IsNamedInPublication = reader.GetBoolean(18),
             });
         }
 
