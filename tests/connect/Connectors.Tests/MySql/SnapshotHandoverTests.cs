@@ -1,5 +1,6 @@
 using Milena.Connect.Api;
 using Milena.Connectors.Tests.Jdbc;
+using Milena.Support;
 
 namespace Milena.Connectors.Tests.MySql;
 
@@ -34,6 +35,38 @@ public sealed class SnapshotHandoverTests(DatabaseServers servers)
         db.Run("INSERT INTO _t_gho VALUES (9)", "RENAME TABLE t TO _t_del, _t_gho TO t", "INSERT INTO t VALUES (10)");
 
         Assert.Contains("r 9", await db.ReadUntilAsync("c 10"));
+    }
+
+    [SkippableTheory]
+    [InlineData("mariadb", true)]
+    [InlineData("mariadb", false)]
+    [InlineData("mysql", true)]
+    [InlineData("mysql", false)]
+    public async Task An_initial_only_snapshot_starts_over_only_if_a_table_is_swapped(string kind, bool isSwapped)
+    {
+        await using var db = new CapturedServer(
+            servers.Create(kind),
+            "FULL",
+            ("snapshot.mode", "initial_only"),
+            ("max.batch.size", "1"),
+            ("table.exclude.list", @".*\._.*"));
+        db.Run("CREATE TABLE a (id INT PRIMARY KEY)", "CREATE TABLE t LIKE a", "CREATE TABLE z LIKE a");
+        db.Run("INSERT INTO a VALUES (1), (2), (3)", "INSERT INTO t VALUES (8), (9)", "INSERT INTO z VALUES (99)");
+        var created = db.Query("SELECT UNIX_TIMESTAMP()");
+        Wait.Until(() => db.Query($"SELECT SIGN(UNIX_TIMESTAMP(NOW(3)) - {created} - 1.1)") == "1", () => "a second");
+        db.Run("CREATE TABLE _t_gho LIKE t", "INSERT INTO _t_gho VALUES (8)");
+        await db.StartAsync();
+        await db.ExpectAsync("r 1");
+
+        db.Run("INSERT INTO _t_gho VALUES (9)", "INSERT INTO z VALUES (100)");
+        if (isSwapped)
+        {
+            db.Run("RENAME TABLE t TO _t_del, _t_gho TO t");
+        }
+
+        var rows = await db.ReadUntilAsync("r 99");
+        Assert.Contains("r 9", rows);
+        Assert.Equal(isSwapped, rows.Contains("r 1"));
     }
 
     [SkippableTheory]

@@ -4,9 +4,11 @@ namespace Milena.Connectors.MySql;
 
 /// <summary>Reads the existing rows as of one binlog position.</summary>
 /// <param name="session">A session that only the snapshot uses.</param>
+/// <param name="currentCatalog">Uses another session, because MySQL shows a snapshot the catalog of its start.</param>
 internal sealed class Snapshot(
     Server server,
     Session session,
+    TableCatalog currentCatalog,
     ServerState state,
     MySqlSettings settings,
     Envelope envelope,
@@ -28,6 +30,9 @@ internal sealed class Snapshot(
     /// </summary>
     private BinlogPosition? _scannedUpTo;
 
+    /// <summary>When each table was created. Only snapshot-only mode reads that, in place of the binlog.</summary>
+    private Dictionary<TableName, string?>? _creationTimes;
+
     /// <summary>Starts the transaction in which the rows are read.</summary>
     /// <param name="hasChanges">
     /// Whether streaming follows the snapshot. If not, no exact binlog position is needed and no locks are taken.
@@ -38,6 +43,7 @@ internal sealed class Snapshot(
         await TableRows.PrepareAsync(session, state, cancellation);
         if (!hasChanges)
         {
+            _creationTimes = context.IsPreview ? null : await ReadCreationTimesAsync(cancellation);
             return await BeginWithoutLocksAsync(cancellation);
         }
 
@@ -67,7 +73,7 @@ internal sealed class Snapshot(
         return position;
     }
 
-    /// <summary>The tables to read. Call it after <see cref="BeginAsync"/>.</summary>
+    /// <summary>The tables to read. The list is final only after <see cref="BeginAsync"/>.</summary>
     public async Task<List<TableName>> ListAsync(CancellationToken cancellation) =>
         (await _catalog.ListAsync(cancellation)).FindAll(table => settings.IsInSnapshot(table.Database, table.Name));
 
@@ -159,6 +165,32 @@ internal sealed class Snapshot(
         }
     }
 
+    private async Task<Dictionary<TableName, string?>> ReadCreationTimesAsync(CancellationToken cancellation)
+    {
+        var times = new Dictionary<TableName, string?>();
+        foreach (var table in await ListAsync(cancellation))
+        {
+            times[table] = await currentCatalog.FindCreationTimeAsync(table, cancellation);
+        }
+
+        return times;
+    }
+
+    /// <summary>Like <see cref="CheckNotRenamedAsync"/>, without a binlog: a copy has another creation time.</summary>
+    private async Task CheckNotReplacedAsync(TableName name, CancellationToken cancellation)
+    {
+        if (_creationTimes is null)
+        {
+            return;
+        }
+
+        if (await currentCatalog.FindCreationTimeAsync(name, cancellation) != _creationTimes.GetValueOrDefault(name))
+        {
+            throw new RetriableException(
+                $"{name} was swapped or altered during the snapshot. All rows are read again.");
+        }
+    }
+
     private async Task LockTablesAsync(Session lockSession, CancellationToken cancellation)
     {
         var tables = await _catalog.ListAsync(cancellation);
@@ -187,6 +219,7 @@ internal sealed class Snapshot(
                 ?? throw new RetriableException(
                     $"{name} was dropped during the snapshot, or the user may not read it.");
             await CheckNotRenamedAsync(name, cancellation);
+            await CheckNotReplacedAsync(name, cancellation);
             var table = types.CreateCapturedTable(name, definition, settings.SourceSchema);
             await foreach (var row in TableRows.ReadAsync(session, table, definition.Columns, "", cancellation))
             {

@@ -72,6 +72,18 @@ internal sealed partial class TableCatalog(Session session, MySqlSettings settin
             table, rows.ConvertAll(row => new ColumnRow(row)), indexRows.ConvertAll(row => new IndexPart(row)));
     }
 
+    /// <summary>Finds when a table was created, in whole seconds. ALTER TABLE may renew that time.</summary>
+    /// <returns>Null unless the table uses InnoDB. Writes can change the time of other engines.</returns>
+    public async Task<string?> FindCreationTimeAsync(TableName table, CancellationToken cancellation)
+    {
+        var rows = await session.QueryAsync(
+            "SELECT CREATE_TIME FROM information_schema.TABLES "
+            + $"WHERE TABLE_SCHEMA = {Session.FormatLiteral(table.Database)} "
+            + $"AND TABLE_NAME = {Session.FormatLiteral(table.Name)} AND ENGINE = 'InnoDB'",
+            cancellation);
+        return rows.FirstOrDefault()?[0];
+    }
+
     /// <summary>Finds the given tables whose rows a cascading foreign key deletes or changes.</summary>
     public async Task<List<TableName>> FindCascadingAsync(
         IReadOnlyCollection<TableName> tables, CancellationToken cancellation)
