@@ -162,13 +162,16 @@ internal abstract class Dialect
         var columns = new List<Column>();
         while (await reader.ReadAsync(cancellation))
         {
-            columns.Add(new Column(
-                reader.GetString(0), reader.GetString(1).ToLowerInvariant(),
-                IsTrue(reader, 2), IsTrue(reader, 3), IsTrue(reader, 4), IsTrue(reader, 5)));
+            columns.Add(ReadColumn(reader));
         }
 
         return columns;
     }
+
+    /// <summary>Reads a row of <see cref="ColumnsSql"/>.</summary>
+    protected virtual Column ReadColumn(DbDataReader reader) =>
+        new(reader.GetString(0), reader.GetString(1).ToLowerInvariant(),
+            IsTrue(reader, 2), IsTrue(reader, 3), IsTrue(reader, 4), IsTrue(reader, 5));
 
     /// <inheritdoc cref="IncarnationSql"/>
     public virtual async Task<string> FindIncarnationAsync(

@@ -42,7 +42,8 @@ internal sealed class SqlServerDialect : Dialect
         SELECT c.name,
           CASE WHEN t.name IN ('decimal', 'numeric') THEN CONCAT(t.name, '(', c.precision, ',', c.scale, ')') WHEN t.name IS NOT NULL THEN t.name
             WHEN u.name IN ('geography', 'geometry', 'hierarchyid') THEN u.name ELSE '{AssemblyType}' END,
-          CASE WHEN t.name IS NULL THEN 1 ELSE c.is_nullable END, CASE WHEN k.column_id IS NULL THEN 0 ELSE 1 END, c.is_identity, 0
+          CASE WHEN t.name IS NULL THEN 1 ELSE c.is_nullable END, CASE WHEN k.column_id IS NULL THEN 0 ELSE 1 END,
+          c.is_identity, 0, CAST(COLLATIONPROPERTY(c.collation_name, 'CodePage') AS int)
         FROM sys.columns c
           LEFT JOIN sys.types t ON t.user_type_id = c.system_type_id
           LEFT JOIN sys.types u ON u.user_type_id = c.user_type_id
@@ -306,6 +307,14 @@ internal sealed class SqlServerDialect : Dialect
 
     public override bool IsMissingTable(DbException error) =>
         error is SqlException { Number: SqlServerErrors.InvalidObjectName };
+
+    protected override Column ReadColumn(DbDataReader reader)
+    {
+        const int CodePageOrdinal = 6;
+
+        int? codePage = reader.IsDBNull(CodePageOrdinal) ? null : reader.GetInt32(CodePageOrdinal);
+        return base.ReadColumn(reader) with { CodePage = codePage };
+    }
 
     /// <summary>Formats the server as <c>host\instance,port</c>. The instance and the port are optional.</summary>
     private static string FormatDataSource(JdbcUrl url)

@@ -38,4 +38,7 @@ internal sealed record Column(
     /// The SQL expression of a column that the connector computes; null for a real column of the table.
     /// </summary>
     public string? Formula { get; init; }
+
+    /// <summary>The Windows code page of the column's collation; null if the database does not tell it.</summary>
+    public int? CodePage { get; init; }
 }

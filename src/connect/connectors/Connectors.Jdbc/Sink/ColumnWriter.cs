@@ -26,6 +26,7 @@ internal sealed class ColumnWriter(
     private readonly Func<object, object>? _convert =
         DebeziumTypes.FindConversion(
             schema, TypeName.Parse(column.Type), dialect.Classify(TypeName.Parse(column.Type)));
+    private Encoding? _encoding;
     private bool _hasReportedChange;
 
     public string Name => column.Name;
@@ -107,10 +108,28 @@ internal sealed class ColumnWriter(
 
     private void CheckText(string text)
     {
-        if (dialect.MayReplaceLetters(_typeName) && text.AsSpan().ContainsAnyExceptInRange('\0', '\u00FF'))
+        if (_hasReportedChange || !dialect.MayReplaceLetters(_typeName) || Ascii.IsValid(text))
         {
-            ReportChangeOnce("gets letters outside of Latin-1, and stores ? for those that its code page lacks");
+            return;
         }
+
+        _encoding ??= FindEncoding(column.CodePage);
+        if (_encoding.GetString(_encoding.GetBytes(text)) != text)
+        {
+            ReportChangeOnce($"gets letters outside of {_encoding.WebName}, and may store ? or a similar letter");
+        }
+    }
+
+    /// <returns>Latin-1 if the code page is unknown.</returns>
+    private static Encoding FindEncoding(int? codePage)
+    {
+        if (codePage == Encoding.UTF8.CodePage)
+        {
+            return Encoding.UTF8;
+        }
+
+        var encoding = codePage > 0 ? CodePagesEncodingProvider.Instance.GetEncoding(codePage.Value) : null;
+        return encoding ?? Encoding.Latin1;
     }
 
     private static BigDecimal ToBigDecimal(object number) =>
