@@ -130,6 +130,55 @@ public sealed class RewrittenObjectTests(TestStores stores)
         Assert.DoesNotContain(Overlap, source.Reported);
     }
 
+    [Fact]
+    public async Task A_gap_before_a_restart_makes_an_overlap_of_objects_without_offsets_an_alert()
+    {
+        var store = await stores.CreateAsync(new GcsMock { DropsMetadata = true });
+        var source = new TestSource(store);
+        await WriteAsync(store, [0, 1]);
+        await WriteAsync(store, [10, 12, 13]);
+        await ReadAsync(source);
+        Assert.DoesNotContain(Overlap, source.Reported);
+
+        await WriteAsync(store, [12, 13, 14]);
+
+        Assert.Equal([13, 14], await ReadAsync(source));
+        Assert.Contains("repeated or missed", source.Reported.GetValueOrDefault(Overlap), StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public async Task An_overlap_of_objects_without_offsets_gets_a_notice_if_no_gap_is_known()
+    {
+        const string Counted = "counted records of orders";
+        var store = await stores.CreateAsync(new GcsMock { DropsMetadata = true });
+        var source = new TestSource(store);
+        await WriteAsync(store, [0, 1]);
+        await WriteAsync(store, [2, 4, 5]);
+        await ReadAsync(source);
+        Assert.DoesNotContain(Counted, source.Reported);
+
+        await WriteAsync(store, [4, 5, 6]);
+
+        Assert.Equal([5, 6], await ReadAsync(source));
+        Assert.Contains("repeated or missed", source.Reported.GetValueOrDefault(Counted), StringComparison.Ordinal);
+        Assert.DoesNotContain(Overlap, source.Reported);
+    }
+
+    [Fact]
+    public async Task An_earlier_object_without_offsets_that_grows_is_reported_while_a_later_one_is_partly_read()
+    {
+        var store = await stores.CreateAsync(new GcsMock { DropsMetadata = true });
+        var source = new TestSource(store);
+        await WriteAsync(store, [0, 1]);
+        await WriteAsync(store, [10, 11]);
+        Assert.Equal([0, 1, 10], await ReadAsync(source, max: 3));
+
+        await WriteAsync(store, [0, 1, 10, 11, 12]);
+
+        Assert.Equal([11], await ReadAsync(source));
+        Assert.Contains("repeated or missed", source.Reported.GetValueOrDefault(Overlap), StringComparison.Ordinal);
+    }
+
     [Theory]
     [InlineData("")]
     [InlineData("0:0")]

@@ -9,7 +9,7 @@ internal sealed class ObjectProgress(SinkObject stored, ObjectOffsets? offsets, 
     private long _recordCount;
 
     /// <summary>The position after the last new record.</summary>
-    public ReadPosition Position { get; private set; } = start;
+    public ReadPosition Position { get; private set; } = start.NoteGapBefore(stored);
 
     /// <summary>Whether the records that were read before can only be found by counting.</summary>
     public bool LacksOffsets => offsets is null || _start.Ranges is null;

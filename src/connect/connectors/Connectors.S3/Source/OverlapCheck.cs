@@ -1,35 +1,38 @@
 namespace Milena.Connectors.S3;
 
-/// <summary>Raises an alert if overlapping objects of a series may repeat, miss or reorder records.</summary>
+/// <summary>Reports overlapping objects of a series that may repeat, miss or reorder records.</summary>
 /// <remarks>
 /// Objects without <see cref="ObjectOffsets"/> have only their first offset. Counting finds their shared records if the
-/// offsets have no gaps, and if the format tells records apart. Gaps are remembered only while the task runs.
+/// offsets have no gaps, and if the format tells records apart. Only gaps between objects can be seen.
 /// </remarks>
 internal sealed class OverlapCheck(IPluginContext context)
 {
-    private readonly HashSet<string> _seriesWithGaps = [];
-
     /// <summary>Checks an object whose records are found by counting.</summary>
     /// <param name="position">The position in the object's series, before the object is read.</param>
     public void Check(SinkObject stored, ReadPosition position)
     {
-        var isOtherObject = position.IsDone && stored.Offset != position.Object;
-        if (!isOtherObject || stored.Offset == position.Next)
+        var hasReadRecords = position.IsDone || position.Next > position.Object;
+        var overlaps = hasReadRecords && stored.Offset != position.Object && stored.Offset < position.Next;
+        if (!overlaps)
         {
             return;
         }
 
-        if (stored.Offset > position.Next)
-        {
-            _seriesWithGaps.Add(stored.Series);
-        }
-        else if (stored.Main.Format == FormatConfig.Bytes && stored.Offset > position.Object)
+        if (stored.Main.Format == FormatConfig.Bytes && stored.Offset > position.Object)
         {
             Report(stored, "Records were written twice, or were split at a separator that they contain.");
         }
-        else if (_seriesWithGaps.Contains(stored.Series))
+        else if (position.HasSeenGap)
         {
             Report(stored, "The offsets have gaps, so records that were written twice may be repeated or missed.");
+        }
+        else
+        {
+            // Counting is exact for a topic without gaps, so this is no alert.
+            context.ReportStatus(
+                $"counted records of {stored.Topic}",
+                $"{stored.Main.Listed.Name} begins before the last record read, and the shared records are found by "
+                + "counting. If the offsets have gaps, as with transactions, records may be repeated or missed.");
         }
     }
 

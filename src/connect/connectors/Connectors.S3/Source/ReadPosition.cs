@@ -27,6 +27,9 @@ internal sealed record ReadPosition(long Object, long Next, long Written, bool I
     /// </summary>
     public ReadRanges? Ranges { get; init; }
 
+    /// <summary>Whether an object has begun after <see cref="Next"/>. Counting records is then unreliable.</summary>
+    public bool HasSeenGap { get; init; }
+
     public static Dictionary<string, object?> CreateSourcePartition(string series) => new() { [SeriesName] = series };
 
     /// <exception cref="ConnectException">The offset is not valid for this connector.</exception>
@@ -57,6 +60,7 @@ internal sealed record ReadPosition(long Object, long Next, long Written, bool I
             IsDone: GetField<bool>("done", fallback: false))
         {
             Ranges = ranges,
+            HasSeenGap = GetField<bool>("gap_seen", fallback: false),
         };
 
         T GetField<T>(string name, object? fallback)
@@ -100,6 +104,10 @@ internal sealed record ReadPosition(long Object, long Next, long Written, bool I
         return stored.Offset > Object || isPartlyRead || wasReplaced || beginsInGap;
     }
 
+    /// <summary>The position at the start of an object, which remembers a gap before it.</summary>
+    public ReadPosition NoteGapBefore(SinkObject stored) =>
+        IsDone && stored.Offset > Next ? this with { HasSeenGap = true } : this;
+
     /// <summary>The position at the end of an object.</summary>
     public ReadPosition AdvancePast(SinkObject stored) => this with
     {
@@ -121,6 +129,11 @@ internal sealed record ReadPosition(long Object, long Next, long Written, bool I
         {
             offset["end"] = Ranges.End;
             offset["gaps"] = Ranges.GapsText;
+        }
+
+        if (HasSeenGap)
+        {
+            offset["gap_seen"] = true;
         }
 
         return offset;
