@@ -74,6 +74,22 @@ public sealed class ObjectSourceTests(TestStores stores)
             + new PlainJson().ToText(record.ValueSchema, record.Value);
     }
 
+    [Fact]
+    public async Task The_sink_shows_a_notice_for_a_header_that_returns_as_Base64()
+    {
+        var store = await stores.CreateAsync(TestStores.Google);
+        await using var sink = await store.StartSinkAsync(("flush.size", "2"), ("store.kafka.headers", "true"));
+        await sink.PutAsync(Records.Of(0, Schema.String, "a") with { Headers = [new("tries", Schema.Int32, 3)] });
+        Assert.False(sink.Reported.ContainsKey("headers"));
+
+        await sink.PutAsync(
+            Records.Of(1, Schema.String, "b") with { Headers = [new("trace", Schema.Bytes, new byte[] { 255 })] });
+
+        var read = await new TestSource(store).ReadAsync();
+        Assert.Equal(["3", "/w=="], read.Select(record => Assert.Single(record.Headers).Value));
+        Assert.Contains("'trace'", sink.Reported.GetValueOrDefault("headers"), StringComparison.Ordinal);
+    }
+
     [Theory]
     [InlineData("none")]
     [InlineData("gzip")]

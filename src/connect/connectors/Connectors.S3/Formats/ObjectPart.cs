@@ -34,7 +34,7 @@ internal sealed record ObjectPart(
         {
             var format = CreateFormat(config, kind, FormatConfig.HeadersFormat, context);
             Func<SinkRecord, SchemaAndValue> view = format is AvroFormat ? GetHeaders : WrapHeadersInStruct;
-            parts.Add(new ObjectPart(".headers", format, IsValue: false, view));
+            parts.Add(new ObjectPart(".headers", format, IsValue: false, AddBinaryHeaderNotice(view, context)));
         }
 
         return parts;
@@ -56,6 +56,25 @@ internal sealed record ObjectPart(
                 StreamCompression.From(config, kind),
                 config.GetString(FormatConfig.Decimals).Equals("NUMERIC", StringComparison.OrdinalIgnoreCase)),
         };
+
+    /// <summary>Only the sink can report this, because the source cannot tell Base64 from other text.</summary>
+    private static Func<SinkRecord, SchemaAndValue> AddBinaryHeaderNotice(
+        Func<SinkRecord, SchemaAndValue> view, IPluginContext context)
+    {
+        var isReported = false;
+        return record =>
+        {
+            if (!isReported && record.Headers.FirstOrDefault(header => header.Value is byte[]) is { } binary)
+            {
+                isReported = true;
+                context.ReportStatus(
+                    "headers",
+                    $"Headers with bytes, such as '{binary.Name}', are stored as Base64. A source restores that text.");
+            }
+
+            return view(record);
+        };
+    }
 
     private static SchemaAndValue GetValue(SinkRecord record) => new(record.ValueSchema, record.Value);
 
