@@ -170,6 +170,39 @@ public sealed class ForkTests(MilenaFixture milena)
     }
 
     [Fact]
+    public async Task An_offset_without_a_log_is_reported_if_it_lies_beyond_a_fork()
+    {
+        await using var app = await StartAsync();
+        await app.WriteAsync("a", JournalTests.Events(1, 3));
+        await ForkAsync(app.Topic, _ => 2);
+        await using var restarted = await StartAsync(app.Topic);
+        await restarted.WriteAsync("a", JournalTests.Events(30, 31));
+        Assert.Equal(JournalTests.Events(30, 31), await QueryAsync(restarted, "2"));
+        Assert.Equal(PersistenceHealthStatus.Healthy, (await restarted.CheckJournalAsync()).Status);
+
+        Assert.Equal([new Booked(31)], await QueryAsync(restarted, "3"));
+
+        var health = await restarted.CheckJournalAsync();
+        Assert.Equal(PersistenceHealthStatus.Degraded, health.Status);
+        var advised = health.Description!.Split('\'')[3];
+        Assert.Equal(JournalTests.Events(30, 31), await QueryAsync(restarted, advised));
+    }
+
+    [Fact]
+    public async Task An_upgrade_does_not_report_an_offset_beyond_a_cutover_of_the_old_release()
+    {
+        await using var app = await StartAsync();
+        await app.WriteAsync("a", JournalTests.Events(1, 3));
+        await ForkAsync(app.Topic, _ => 2, hasLogId: false);
+        await using var upgraded = await StartAsync(app.Topic);
+        await upgraded.WriteAsync("a", JournalTests.Events(30, 31));
+
+        Assert.Equal([new Booked(31)], await QueryAsync(upgraded, "3"));
+
+        Assert.Equal(PersistenceHealthStatus.Healthy, (await upgraded.CheckJournalAsync()).Status);
+    }
+
+    [Fact]
     public async Task Offsets_and_snapshots_of_a_deleted_topic_are_refused()
     {
         await using var app = await StartAsync();

@@ -1,4 +1,5 @@
 using System.Collections.Immutable;
+using Milena.Akka.Persistence.Storage;
 using Milena.Client;
 using Milena.Model;
 
@@ -6,7 +7,8 @@ namespace Milena.Akka.Persistence.Query;
 
 /// <summary>How far a scan has read each partition, and in which version of the log.</summary>
 /// <param name="start">The offset at which the scan resumes; null at the beginning.</param>
-internal sealed class ScanPosition(KeyClient keys, string topic, long[] nextOffsets, JournalOffset? start)
+internal sealed class ScanPosition(
+    KeyClient keys, string topic, long[] nextOffsets, JournalOffset? start, StoreWarnings warnings)
 {
     private readonly Dictionary<int, int> _checkedEpochs = [];
     private LogVersion? _log = start?.Log;
@@ -36,16 +38,12 @@ internal sealed class ScanPosition(KeyClient keys, string topic, long[] nextOffs
     public async Task CheckLogAsync(CancellationToken cancellation)
     {
         var history = await keys.ReadHistoryAsync(topic, cancellation).ConfigureAwait(false);
-        var known = _log ?? history.Version;
-        var divergences = nextOffsets.Select((_, partition) => history.FindDivergence(partition, known)).ToList();
-        var lostPartitions = Enumerable.Range(0, nextOffsets.Length)
-            .Where(partition => divergences[partition] < GetEmittedEndOffset(partition))
-            .ToList();
-        if (lostPartitions.Count > 0)
+        if (_log is null)
         {
-            var sharedOffsets = nextOffsets.Select((next, partition) => Math.Min(next, divergences[partition] ?? next));
-            var sharedParts = _emittedParts.RemoveRange(lostPartitions);
-            var shared = new JournalOffset([.. sharedOffsets], history.Version, sharedParts);
+            WarnIfStartIsBeyondFork(history);
+        }
+        else if (FindSharedOffset(history, _log.Value) is { } shared)
+        {
             throw new ArgumentException(
                 $"The topic '{topic}' was restored, cut over by force or created again, and may have lost events "
                     + $"before the offset {ToOffset()}. Build the projection again from NoOffset. To keep what it has "
@@ -53,6 +51,41 @@ internal sealed class ScanPosition(KeyClient keys, string topic, long[] nextOffs
         }
 
         _log = history.Version;
+    }
+
+    /// <summary>An offset without a log cannot be refused, because it may have been stored after the fork.</summary>
+    private void WarnIfStartIsBeyondFork(LogHistory history)
+    {
+        // Release 0.4.0 gave a copy no log id. An upgrade must not report projections that have run since such a fork.
+        var isOldFork = history.LogId == history.TopicId;
+        if (start is null || isOldFork)
+        {
+            return;
+        }
+
+        var unforked = history.Version with { ForkId = 0 };
+        if (FindSharedOffset(history, unforked) is { } shared)
+        {
+            warnings.ReportOffsetWithoutLog(topic, start, shared);
+        }
+    }
+
+    /// <summary>Moves the position back to where the present log begins to differ from the known one.</summary>
+    /// <returns>Null if nothing differs below the position.</returns>
+    private JournalOffset? FindSharedOffset(LogHistory history, LogVersion known)
+    {
+        var divergences = nextOffsets.Select((_, partition) => history.FindDivergence(partition, known)).ToList();
+        var lostPartitions = Enumerable.Range(0, nextOffsets.Length)
+            .Where(partition => divergences[partition] < GetEmittedEndOffset(partition))
+            .ToList();
+        if (lostPartitions.Count == 0)
+        {
+            return null;
+        }
+
+        var sharedOffsets = nextOffsets.Select((next, partition) => Math.Min(next, divergences[partition] ?? next));
+        var sharedParts = _emittedParts.RemoveRange(lostPartitions);
+        return new JournalOffset([.. sharedOffsets], history.Version, sharedParts);
     }
 
     private void MoveTo(int partition, long offset)

@@ -35,7 +35,8 @@ internal static class TopicScan
         await using var disposal = ((IAsyncDisposable)consumer).ConfigureAwait(false);
         var nextOffsets =
             await ResolveStartOffsetsAsync(consumer, partitions, offset, cancellation).ConfigureAwait(false);
-        var position = new ScanPosition(topics.Keys, topics.Events, nextOffsets, offset as JournalOffset);
+        var position = new ScanPosition(
+            topics.Keys, topics.Events, nextOffsets, offset as JournalOffset, store.Options.Warnings);
         await position.CheckLogAsync(cancellation).ConfigureAwait(false);
         var endOffsets = await consumer.EndOffsetsAsync(partitions, cancellation).ConfigureAwait(false);
         if (partitions.Any(partition => position.GetEmittedEndOffset(partition.Partition) > endOffsets[partition]))

@@ -53,6 +53,15 @@ internal sealed class StoreWarnings(ILoggingAdapter log)
         sequenceNr,
         replayCommand);
 
+    public void ReportOffsetWithoutLog(string topic, JournalOffset start, JournalOffset shared) => ReportRisk(
+        MaxReportedActors,
+        "The offset {0} names no log, and lies beyond a restore or forced cutover of the topic '{1}'. If it was "
+            + "stored before that, its query skips events: build the projection again, or continue at '{2}'. "
+            + "Store the whole text of each new offset.",
+        start,
+        topic,
+        shared);
+
     public void ReportDeletionAcrossSections(string persistenceId) => ReportRisk(
         MaxReportedActors,
         "'{0}' deletes events, and has its snapshots in another section than its journal. If a restore loses its "
