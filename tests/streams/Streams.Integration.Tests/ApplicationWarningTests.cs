@@ -92,6 +92,44 @@ public sealed class ApplicationWarningTests(BrokerFixture milena) : IClassFixtur
     }
 
     [Fact]
+    public async Task A_key_that_loses_a_member_in_a_repartition_topic_is_a_warning()
+    {
+        var orders = await CreateTableAsync("orders", Partitioners.Murmur2Random);
+        orders.ToStream().GroupBy((_, order) => new Tally(1) { Last = order }).Count("counts");
+        await using var app = _builder.Start(Client, _id);
+
+        await app.WhenAsync(
+            () => app.KeyValueStore<Tally, long>("counts").All().Any(entry => entry.Value == KeyCount));
+
+        Assert.Contains("does not restore Tally.Last", Assert.Single(app.Warnings), StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public async Task A_key_that_loses_a_member_in_a_store_is_a_warning()
+    {
+        var orders = await CreateTableAsync("orders", Partitioners.Murmur2Random);
+        _builder.AddKeyValueStore<Tally, string>("seen");
+        orders.ToStream().Process(() => new StoreByTally(), ["seen"]);
+        await using var app = _builder.Start(Client, _id, new StreamsOptions { CommitInterval = TimeSpan.Zero });
+
+        await milena.Broker.WhenCommittedAsync(_id, KeyCount);
+
+        Assert.Contains("does not restore Tally.Last", Assert.Single(app.Warnings), StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public async Task A_key_that_loses_only_what_its_equality_ignores_is_no_warning()
+    {
+        var orders = await CreateTableAsync("orders", Partitioners.Murmur2Random);
+        orders.ToStream().GroupBy((_, order) => new Shelf(order) { CachedLength = order.Length }).Count("counts");
+        await using var app = _builder.Start(Client, _id);
+
+        await app.WhenAsync(() => app.KeyValueStore<Shelf, long>("counts").All().Count() == KeyCount);
+
+        Assert.Empty(app.Warnings);
+    }
+
+    [Fact]
     public async Task Only_a_step_that_makes_a_value_of_a_null_number_is_a_warning()
     {
         (await Client.Admin.CreateTopicsAsync([new NewTopic(_id, 1)])).ThrowIfFailed();
@@ -154,5 +192,20 @@ public sealed class ApplicationWarningTests(BrokerFixture milena) : IClassFixtur
     private sealed record Tally(int Count)
     {
         public string Last = "";
+    }
+
+    private sealed record Shelf(string Name)
+    {
+        public int CachedLength;
+
+        public bool Equals(Shelf? other) => other?.Name == Name;
+
+        public override int GetHashCode() => Name.GetHashCode(StringComparison.Ordinal);
+    }
+
+    private sealed class StoreByTally : Processor<string, string, string, string>
+    {
+        public override void Process(Record<string, string> record) =>
+            Context.KeyValueStore<Tally, string>("seen").Put(new Tally(1) { Last = record.Value }, record.Key);
     }
 }

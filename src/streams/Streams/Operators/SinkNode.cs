@@ -16,6 +16,9 @@ internal sealed class SinkNode<TKey, TValue>(
 {
     private readonly IWindowedKeys<TKey>? _windowedKeys = partitioner is null ? keys as IWindowedKeys<TKey> : null;
     private readonly ArrayBufferWriter<byte> _keyBuffer = new();
+
+    /// <summary>A store behind a repartition topic gets keys that have lost their members already.</summary>
+    private readonly RoundTripCheck<TKey>? _keyCheck = (keys as ILossySerde<TKey>)?.RoundTripCheck;
     private IOutput _output = null!;
 
     /// <summary>Null unless it writes to a <see cref="TimedTopic"/>.</summary>
@@ -34,6 +37,10 @@ internal sealed class SinkNode<TKey, TValue>(
         var partition = ChoosePartition(topic, record);
         var outgoing = _originHeaders is null ? record : record.WithHeaders(_originHeaders.AddTo(record.Headers));
         _output.Send(topic, partition, outgoing, keys, values);
+        if (record.HasKey)
+        {
+            _keyCheck?.SampleKey(record.Key);
+        }
     }
 
     /// <returns>Null to leave the choice to the producer.</returns>

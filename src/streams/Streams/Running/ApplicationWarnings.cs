@@ -9,6 +9,7 @@ internal enum WarningKind
     MissedLookups,
     GrowingTopic,
     ChangedState,
+    ChangedKey,
     FutureTime,
     MappedNull,
 }

@@ -10,7 +10,7 @@ namespace Milena.Streams;
 internal sealed class SerdeBytes<T>(ISerde<T> serde, string topic, bool isKey)
 {
     private readonly IRecordSerde<T>? _recordSerde = serde as IRecordSerde<T>;
-    private readonly RoundTripCheck<T>? _roundTripCheck = isKey ? null : (serde as ILossySerde<T>)?.RoundTripCheck;
+    private readonly RoundTripCheck<T>? _roundTripCheck = (serde as ILossySerde<T>)?.RoundTripCheck;
     private ArrayBufferWriter<byte>? _writer;
 
     /// <summary>Serializes a value into a reusable buffer. The bytes are valid until the result is disposed.</summary>
@@ -29,7 +29,7 @@ internal sealed class SerdeBytes<T>(ISerde<T> serde, string topic, bool isKey)
         if (_recordSerde is null)
         {
             serde.Write(value, writer);
-            _roundTripCheck?.SampleValue(value);
+            SampleRoundTrip(value);
             return;
         }
 
@@ -48,6 +48,18 @@ internal sealed class SerdeBytes<T>(ISerde<T> serde, string topic, bool isKey)
         var part = new RecordPart(topic, isKey, headers);
         WaitUntilPrepared(_recordSerde.PrepareToReadAsync(bytes, part));
         return _recordSerde.Read(bytes, part);
+    }
+
+    private void SampleRoundTrip(T value)
+    {
+        if (isKey)
+        {
+            _roundTripCheck?.SampleKey(value);
+        }
+        else
+        {
+            _roundTripCheck?.SampleValue(value);
+        }
     }
 
     private void WaitUntilPrepared(ValueTask preparing)
