@@ -130,6 +130,22 @@ public sealed class ApplicationWarningTests(BrokerFixture milena) : IClassFixtur
     }
 
     [Fact]
+    public async Task An_action_that_gets_a_null_number_as_zero_is_a_warning()
+    {
+        (await Client.Admin.CreateTopicsAsync([new NewTopic(_id, 1)])).ThrowIfFailed();
+        var numbers = _builder.Stream<string, long>(_id);
+        numbers.ForEach((_, _) => { }, name: "export");
+        numbers.Filter((_, number) => number > 0).ForEach((_, _) => { }, name: "filtered");
+        numbers.Print(TextWriter.Null);
+        await using var app = _builder.Start(Client, _id, new StreamsOptions { CommitInterval = TimeSpan.Zero });
+
+        await Client.SendAsync<string, string>(_id, "tea", null);
+
+        await milena.Broker.WhenCommittedAsync(_id, atLeast: 1);
+        Assert.Contains("'export' has got a null", Assert.Single(app.Warnings), StringComparison.Ordinal);
+    }
+
+    [Fact]
     public async Task Only_a_step_that_makes_a_value_of_a_null_number_is_a_warning()
     {
         (await Client.Admin.CreateTopicsAsync([new NewTopic(_id, 1)])).ThrowIfFailed();

@@ -62,7 +62,7 @@ public sealed partial class KStream<TKey, TValue>
         var prefix = label ?? _node.Name;
         AddProcessor(
             _builder.ResolveName(name, "KSTREAM-PRINTER-"),
-            () => new ForEach<TKey, TValue>((key, value) => output.WriteLine($"[{prefix}]: {key}, {value}")));
+            () => new Peek<TKey, TValue>((key, value) => output.WriteLine($"[{prefix}]: {key}, {value}")));
     }
 
     /// <summary>Changes the value of each record. The key stays, so nothing has to be repartitioned.</summary>

@@ -129,7 +129,31 @@ internal sealed class Peek<TKey, TValue>(Action<TKey, TValue> action) : Operator
 
 internal sealed class ForEach<TKey, TValue>(Action<TKey, TValue> action) : Receiver<TKey, TValue>
 {
-    public override void Receive(in Record<TKey, TValue> record) => action(record.Key, record.Value);
+    private ApplicationWarnings? _warnings;
+    private bool _hasWarned;
+
+    public override void Open(TaskContext context) => _warnings = context.Warnings;
+
+    public override void Receive(in Record<TKey, TValue> record)
+    {
+        // Reference types and nullable types show the action a null, so they need no warning.
+        if (default(TValue) is not null && !record.HasValue && !_hasWarned)
+        {
+            WarnOfNull();
+        }
+
+        action(record.Key, record.Value);
+    }
+
+    private void WarnOfNull()
+    {
+        _hasWarned = true;
+        _warnings?.RaiseWarning(
+            WarningKind.MappedNull,
+            Name,
+            $"The action of the step '{Name}' has got a null, such as a table's deletion, as "
+                + $"default({typeof(TValue).Name}). Use a nullable type, or a processor that checks HasValue.");
+    }
 }
 
 /// <summary>
