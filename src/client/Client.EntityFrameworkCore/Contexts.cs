@@ -1,6 +1,7 @@
 using Microsoft.EntityFrameworkCore;
 using Microsoft.EntityFrameworkCore.Infrastructure;
 using Microsoft.Extensions.DependencyInjection;
+using Microsoft.Extensions.Options;
 
 namespace Milena.Client.EntityFrameworkCore;
 
@@ -43,6 +44,19 @@ internal static class Contexts
         var client = options?.Interceptors?.OfType<CommitSignal>().FirstOrDefault()?.Client
             ?? options?.ApplicationServiceProvider?.GetService<MilenaClient>();
         return client?.Options.DefaultSerdes;
+    }
+
+    /// <returns>Null unless the context comes from services that delete old rows of an inbox.</returns>
+    public static TimeSpan? FindInboxRetention(this DbContext context)
+    {
+        // Options resolve to their defaults even if no inbox is registered, so look for what the registration adds.
+        var services = FindCoreOptions(context)?.ApplicationServiceProvider;
+        if (services?.GetService<IValidateOptions<InboxOptions>>() is null)
+        {
+            return null;
+        }
+
+        return services.GetRequiredService<IOptions<InboxOptions>>().Value.Retention;
     }
 
     /// <summary>Does some work with a new context, in a scope of its own.</summary>

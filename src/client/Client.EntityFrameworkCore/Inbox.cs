@@ -83,7 +83,8 @@ public static class Inbox
     /// The record. It is identified by its header <c>outbox.id</c>, or else by topic, partition, offset and timestamp.
     /// If key and value are byte arrays, they are compared too. Read it with
     /// <see cref="ConsumerOptions.ReadCommitted"/>, because the inbox cannot tell that a record was aborted.
-    /// Otherwise the context's logger gets a warning at the first record of a transaction.
+    /// Otherwise the context's logger gets a warning at the first record of a transaction. It also gets one at the
+    /// first record that is older than <see cref="InboxOptions.Retention"/>.
     /// </param>
     /// <param name="group">Each group handles a record once.</param>
     /// <param name="handle">
@@ -104,11 +105,7 @@ public static class Inbox
         Func<Task> handle,
         CancellationToken cancellation = default)
     {
-        if (record.MayBeAborted)
-        {
-            UncommittedReadWarning.LogOnce(context, group, record.Topic);
-        }
-
+        InboxWarnings.CheckRecord(context, record, group);
         return InboxTransaction.RunAsync(context, [record], group, handle, cancellation);
     }
 

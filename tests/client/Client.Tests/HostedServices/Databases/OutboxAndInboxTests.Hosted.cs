@@ -80,6 +80,40 @@ public abstract partial class OutboxAndInboxTests
         Assert.Equal([0, 0, 0, 0, 1, 1, 1, 2, 2], warningCounts);
     }
 
+    [SkippableTheory]
+    [InlineData(20, new[] { 0, 1, 1 })]
+    [InlineData(60, new[] { 0, 0, 0 })]
+    [InlineData(null, new[] { 0, 0, 0 })]
+    public async Task The_inbox_warns_once_of_records_that_are_older_than_its_retention(
+        int? retentionDays, int[] expectedCounts)
+    {
+        var logs = new CapturedLogs();
+        using var host = await StartInstanceAsync(AddServices, hasRelay: false);
+        List<int> warningCounts = [];
+
+        foreach (var ageDays in new[] { 15, 25, 30 })
+        {
+            await using var scope = host.Services.CreateAsyncScope();
+            var database = scope.ServiceProvider.GetRequiredService<SalesDb>();
+            var timestamp = DateTimeOffset.UtcNow.AddDays(-ageDays);
+            var record = new ConsumedRecord<string, string>(Name, 0, ageDays, timestamp, "alice", "apples", []);
+            Assert.True(await database.HandleOnceAsync(record, Name, () => Task.CompletedTask));
+            warningCounts.Add(logs.Messages.Count(text => text.Contains("its Retention", StringComparison.Ordinal)));
+        }
+
+        Assert.Equal(expectedCounts, warningCounts);
+        await host.StopAsync();
+
+        void AddServices(IServiceCollection services)
+        {
+            services.AddSingleton<ILoggerFactory>(logs);
+            if (retentionDays is { } days)
+            {
+                services.AddMilenaInbox<SalesDb>(options => options.Retention = TimeSpan.FromDays(days));
+            }
+        }
+    }
+
     [SkippableFact]
     public async Task A_tombstone_in_the_outbox_creates_its_topic()
     {
