@@ -16,6 +16,9 @@ internal sealed record RowProblem(DropCause? Drop, Exception? Error, object?[]? 
 
     /// <summary>The expression that has failed; null if it is not known.</summary>
     public Expression? Expression { get; init; }
+
+    /// <summary>Whether the row has made a sum of integers wrap around. The row is kept.</summary>
+    public bool IsWrappedSum { get; init; }
 }
 
 /// <summary>Reports what goes wrong with single rows, such as an expression that fails and becomes null.</summary>
@@ -26,6 +29,7 @@ internal sealed record RowProblem(DropCause? Drop, Exception? Error, object?[]? 
 internal static class RowProblems
 {
     private static readonly AsyncLocal<Action<RowProblem>?> Listener = new();
+    private static readonly RowProblem WrappedSum = new(Drop: null, Error: null, Row: null) { IsWrappedSum = true };
 
     /// <summary>The last failure on this thread. It distinguishes a failed condition from a false condition.</summary>
     [ThreadStatic]
@@ -75,6 +79,8 @@ internal static class RowProblems
         var failure = TakeFailure(row, expression);
         Report(new RowProblem(drop, failure?.Error, row) { IsOfExpression = true });
     }
+
+    public static void ReportWrappedSum() => Report(WrappedSum);
 
     /// <summary>Passes a problem to the listener. Does nothing for null.</summary>
     public static void Report(RowProblem? problem)

@@ -77,7 +77,7 @@ internal sealed partial class PersistentQuery(
 
     public QueryGuard Guard => guard;
 
-    public IEnumerable<ServiceWarning> Warnings => _warnings.List(_application?.Setup.Warnings);
+    public IEnumerable<ServiceWarning> Warnings => _warnings.List(_application?.Setup.Warnings, Drops.HasWrappedSum);
 
     /// <summary>Whether the query has yet to find out if it runs, waits, rebuilds or fails.</summary>
     public bool IsChecking => guard.IsChecking && guard.Health is null && !HasFailed;

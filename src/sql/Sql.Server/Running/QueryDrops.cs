@@ -13,6 +13,9 @@ namespace Milena.Sql.Server.Running;
 /// <param name="processingLog">Receives an entry for each error; null if the processing log is disabled.</param>
 internal sealed partial class QueryDrops(Plan plan, ProcessingLog? processingLog, ILogger logger)
 {
+    public const string WrappedSumAdvice =
+        "A sum has the type of its values: CAST them to BIGINT, or to DECIMAL(38, 0).";
+
     /// <summary>
     /// The offset that was counted last in each partition. A record counts once, even if it is late for several
     /// windows.
@@ -28,8 +31,12 @@ internal sealed partial class QueryDrops(Plan plan, ProcessingLog? processingLog
         : processingLog;
 
     private bool _hasLoggedFailure;
+    private volatile bool _hasWrappedSum;
 
     public DropCounter Counter { get; } = new(TimeProvider.System);
+
+    /// <summary>Whether a sum of integers has wrapped around on this node. It is not committed.</summary>
+    public bool HasWrappedSum => _hasWrappedSum;
 
     /// <summary>
     /// Whether this is a push query. Its internal topics exist only in memory, so positions in them are not reported to
@@ -67,6 +74,12 @@ internal sealed partial class QueryDrops(Plan plan, ProcessingLog? processingLog
     /// <param name="task">Returns the stream task that is processing the current row.</param>
     public void ListenToRows(Func<TaskContext?> task) => RowProblems.Listen(problem =>
     {
+        if (problem.IsWrappedSum)
+        {
+            NoteWrappedSum();
+            return;
+        }
+
         NoteProblem(problem);
 
         // A row is evaluated again when it is replaced. Its problem was reported the first time.
@@ -177,6 +190,15 @@ internal sealed partial class QueryDrops(Plan plan, ProcessingLog? processingLog
         }
     }
 
+    private void NoteWrappedSum()
+    {
+        if (!_hasWrappedSum)
+        {
+            _hasWrappedSum = true;
+            SumWrapped(logger, plan.Id);
+        }
+    }
+
     private Source? FindSource(string? topic) => plan.Sources.FirstOrDefault(source => source.Topic == topic);
 
     private void OnDropped(string reason, (TopicPartition Partition, long Offset)? position)
@@ -269,6 +291,11 @@ internal sealed partial class QueryDrops(Plan plan, ProcessingLog? processingLog
         Level = LogLevel.Information,
         Message = "The query {Query} takes a value that it cannot compute as null. The first: {Cause} {Detail}")]
     private static partial void NotComputed(ILogger log, string query, DropCause cause, string? detail);
+
+    [LoggerMessage(
+        Level = LogLevel.Warning,
+        Message = "A sum of integers in the query {Query} has wrapped around. " + WrappedSumAdvice)]
+    private static partial void SumWrapped(ILogger log, string query);
 
     [LoggerMessage(
         Level = LogLevel.Warning,

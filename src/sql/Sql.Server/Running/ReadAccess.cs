@@ -14,6 +14,9 @@ namespace Milena.Sql.Server.Running;
 /// <param name="granted">Topics that <see cref="UserPermissions"/> has already allowed for this statement.</param>
 internal sealed class ReadAccess(UserPermissions rights, params IEnumerable<string> granted)
 {
+    private const string WrappedSumWarning =
+        $"A sum of integers has wrapped around, so it is wrong. {QueryDrops.WrappedSumAdvice}";
+
     private ImmutableArray<string> _topics = [.. granted.Distinct()];
 
     public ImmutableArray<string> Topics => _topics;
@@ -25,9 +28,16 @@ internal sealed class ReadAccess(UserPermissions rights, params IEnumerable<stri
 
     /// <summary>
     /// Says that the rows of a view or table may be wrong or out of date. It is set before the first result, and may
-    /// change while a push query runs.
+    /// change while a push query runs. It also says when the statement's own sum has wrapped around.
     /// </summary>
-    public string? Warning { get; set; }
+    public string? Warning
+    {
+        get => HasWrappedSum() ? $"{field} {WrappedSumWarning}".TrimStart() : field;
+        set;
+    }
+
+    /// <summary>Whether a sum of integers has wrapped around in the results so far.</summary>
+    public Func<bool> HasWrappedSum { private get; set; } = static () => false;
 
     /// <summary>Joins <see cref="Warning"/> and the report of dropped records; null if there is neither.</summary>
     public string? FormatWarnings(DropReport dropped) =>

@@ -121,6 +121,7 @@ internal sealed class ReaderQueries(
             var access = new ReadAccess(rights, plan.Sources.Select(source => source.Topic))
             {
                 Sources = [.. plan.Sources],
+                HasWrappedSum = () => drops.HasWrappedSum,
             };
             return new RowStream(id, [.. columns], IsPushQuery: true, select.Query.Limit, rows, drops.Counter, access);
         }

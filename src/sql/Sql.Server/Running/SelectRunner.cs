@@ -30,6 +30,7 @@ internal sealed class SelectRunner(
         var access = new ReadAccess(rights);
         var response = engine.Ask(
             select, topics, engine.Settings.With(settings), access.Require, rights.ForLookups(engine.Catalog));
+        access.HasWrappedSum = response.HasWrappedSum;
         return new RowStream(
             $"query_{DateTimeOffset.UtcNow.ToUnixTimeMilliseconds()}",
             [.. response.Columns.Select(column => new ResultColumn(column.Name, column.Type, column.IsKey))],
@@ -51,6 +52,7 @@ internal sealed class SelectRunner(
     {
         QueryOptions.CheckDenyList(settings, engine.Settings);
         var response = engine.Ask(select, reader ?? topics, dialect, engine.Settings.With(settings), access.Require);
+        access.HasWrappedSum = response.HasWrappedSum;
         return response with { Rows = access.Guard(results.Guard(response.Rows, access)) };
     }
 

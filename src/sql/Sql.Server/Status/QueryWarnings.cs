@@ -2,6 +2,7 @@ using Milena.Client;
 using Milena.Model;
 using Milena.Sql.Execution;
 using Milena.Sql.Server.Recovery;
+using Milena.Sql.Server.Running;
 using Milena.Streams;
 
 namespace Milena.Sql.Server.Status;
@@ -32,7 +33,7 @@ internal sealed class QueryWarnings(Plan query, SqlOptions options, AdminClient 
     }
 
     /// <param name="raised">The warnings of the query's present run; null while it does not run.</param>
-    public IEnumerable<ServiceWarning> List(ApplicationWarnings? raised)
+    public IEnumerable<ServiceWarning> List(ApplicationWarnings? raised, bool hasWrappedSum)
     {
         if (_hasFailedValues)
         {
@@ -41,6 +42,14 @@ internal sealed class QueryWarnings(Plan query, SqlOptions options, AdminClient 
                 $"The query {query.Id} cannot compute some values, and takes them as null.",
                 "In psql, SELECT * FROM milena_queries names the expression. Correct the rows or the view. "
                     + $"{RecoveryPlanner.FormatResume(query)} KEEP STATE; accepts them.");
+        }
+
+        if (hasWrappedSum)
+        {
+            yield return CreateWarning(
+                "wrapped sum",
+                $"A sum of integers in the query {query.Id} has wrapped around, so it is wrong.",
+                $"{QueryDrops.WrappedSumAdvice} Then create the query again.");
         }
 
         if (_expiry.AreResultsExpiring)

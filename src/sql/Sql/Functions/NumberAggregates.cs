@@ -18,7 +18,7 @@ internal static class NumberAggregates
             row is [null] ? state : (long)state! + sign;
     }
 
-    /// <summary>SUM. Integers wrap around on overflow. A decimal overflow fails the query.</summary>
+    /// <summary>SUM. Integers wrap around on overflow, which is reported. A decimal overflow fails the query.</summary>
     public static Aggregate Sum(SqlType type)
     {
         return new Aggregate(
@@ -248,11 +248,33 @@ internal static class NumberAggregates
 
     private static object AddSigned(object state, object value, int sign, SqlType type) => state switch
     {
-        int sum => unchecked(sum + (sign * (int)value)),
-        long sum => unchecked(sum + (sign * (long)value)),
+        int sum => WrapToInteger(sum + (sign * (long)(int)value)),
+        long sum => WrapToBigint(sign < 0 ? (Int128)sum - (long)value : (Int128)sum + (long)value),
         double sum => sum + (sign * (double)value),
         _ => AddSignedDecimal(state, value, sign, (DecimalType)type),
     };
+
+    private static int WrapToInteger(long exact)
+    {
+        var wrapped = unchecked((int)exact);
+        if (wrapped != exact)
+        {
+            RowProblems.ReportWrappedSum();
+        }
+
+        return wrapped;
+    }
+
+    private static long WrapToBigint(Int128 exact)
+    {
+        var wrapped = unchecked((long)exact);
+        if (wrapped != exact)
+        {
+            RowProblems.ReportWrappedSum();
+        }
+
+        return wrapped;
+    }
 
     private static object AddSignedDecimal(object state, object value, int sign, DecimalType type)
     {

@@ -1,3 +1,4 @@
+using System.Collections;
 using Milena.Sql.Functions;
 
 namespace Milena.Sql.PullQueries;
@@ -82,6 +83,51 @@ internal sealed class IntegerSum(Func<Int128, long, object?> finish) : Accumulat
     }
 
     public override object? Result() => _count == 0 ? null : finish(_sum, _count);
+}
+
+/// <summary>ksqlDB's SUM and SUM_LIST of whole numbers, whose result wraps around in the type of its values.</summary>
+/// <remarks>It wraps only the result, so that the order of the rows cannot cause a warning.</remarks>
+internal sealed class WrappingSum(SqlType type, Run run) : Accumulator
+{
+    private Int128 _sum;
+
+    public override void Add(object?[] arguments, Run.Holding held) => AddValue(arguments[0]);
+
+    public override void AddSum(Int128 sum, int scale, long count) => _sum += sum;
+
+    public override void Merge(Accumulator later) => _sum += ((WrappingSum)later)._sum;
+
+    public override object? Result()
+    {
+        var isInteger = type == SqlType.Integer;
+        var wrapped = unchecked(isInteger ? (int)_sum : (long)_sum);
+        if (wrapped != _sum)
+        {
+            run.ReportWrappedSum();
+        }
+
+        return isInteger ? (object)(int)wrapped : wrapped;
+    }
+
+    private void AddValue(object? value)
+    {
+        switch (value)
+        {
+            case int integer:
+                _sum += integer;
+                break;
+            case long bigint:
+                _sum += bigint;
+                break;
+            case IList items:
+                foreach (var item in items)
+                {
+                    AddValue(item);
+                }
+
+                break;
+        }
+    }
 }
 
 /// <summary>Combines the values that are not null into one.</summary>
@@ -189,12 +235,8 @@ internal sealed class StreamAggregate(Aggregate aggregate) : Accumulator
         }
     }
 
-    /// <remarks>ksqlDB's integer sums wrap around on overflow, so the narrowing casts are intended.</remarks>
-    public override void AddSum(Int128 sum, int scale, long count)
-    {
-        var partialState = _state is int ? (object)(int)sum : (long)sum;
-        _state = aggregate.Merge(_state, partialState);
-    }
+    /// <remarks>Only COUNT gets here, because sums of whole numbers use <see cref="WrappingSum"/>.</remarks>
+    public override void AddSum(Int128 sum, int scale, long count) => _state = aggregate.Merge(_state, count);
 
     public override void Merge(Accumulator later) => _state = aggregate.Merge(_state, ((StreamAggregate)later)._state);
 

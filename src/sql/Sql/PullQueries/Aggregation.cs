@@ -27,7 +27,7 @@ internal sealed record Aggregation(SqlType Result, Compiled[] Arguments, Func<Ac
 
         var compiler = functions.CreateCompiler(scope);
         var aggregation = functions.Dialect.FindAggregate(call, scope, functions)
-            ?? CompileKsqlAggregate(call, compiler, functions);
+            ?? CompileKsqlAggregate(call, compiler, functions, run);
         if (call.IsDistinct || call is { OrderBy.Count: > 0, IsWithinGroup: false })
         {
             aggregation = aggregation.WithBufferedArguments(call, scope, functions, run);
@@ -50,7 +50,8 @@ internal sealed record Aggregation(SqlType Result, Compiled[] Arguments, Func<Ac
     public object?[]? EvaluateArguments(object?[] row) =>
         Planner.IsSatisfied(Filter, row) ? Parts.EvaluateAll(Arguments, row) : null;
 
-    private static Aggregation CompileKsqlAggregate(Call call, IExpressionCompiler compiler, FunctionCatalog functions)
+    private static Aggregation CompileKsqlAggregate(
+        Call call, IExpressionCompiler compiler, FunctionCatalog functions, Run run)
     {
         var arguments = call.Arguments.Select(compiler.Compile).ToArray();
         var aggregate = functions.FindAggregate(call, arguments);
@@ -59,7 +60,11 @@ internal sealed record Aggregation(SqlType Result, Compiled[] Arguments, Func<Ac
         // merge that is only accurate enough for session windows.
         var hasIntegerResult = aggregate.Result == SqlType.Integer || aggregate.Result == SqlType.Bigint;
         var canMerge = hasIntegerResult && call.Name is "COUNT" or "SUM" or "MIN" or "MAX";
-        return new Aggregation(aggregate.Result, arguments, () => new StreamAggregate(aggregate)) { Merges = canMerge };
+        var canWrap = hasIntegerResult && call.Name is "SUM" or "SUM_LIST";
+        return new Aggregation(aggregate.Result, arguments, CreateAccumulator) { Merges = canMerge };
+
+        Accumulator CreateAccumulator() =>
+            canWrap ? new WrappingSum(aggregate.Result, run) : new StreamAggregate(aggregate);
     }
 
     /// <summary>For DISTINCT and ORDER BY: buffers all rows' arguments, and aggregates them at the end.</summary>

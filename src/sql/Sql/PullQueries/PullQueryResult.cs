@@ -22,4 +22,7 @@ internal sealed record PullQueryResult(
 
     /// <summary>One entry for each reference to a stream or table in the query.</summary>
     public IReadOnlyList<SourceRows> Sources { get; init; } = [];
+
+    /// <summary>Whether a sum of integers has wrapped around in the rows that were computed so far.</summary>
+    public Func<bool> HasWrappedSum { get; init; } = static () => false;
 }

@@ -52,6 +52,7 @@ internal sealed class QueryPlanner(
         return new PullQueryResult([.. columns], ExecuteAsync(rows), run.Dropped)
         {
             Sources = [.. binder.Tables.Select(table => table.Reader)],
+            HasWrappedSum = () => run.HasWrappedSum,
         };
     }
 

@@ -39,6 +39,8 @@ internal sealed class Run(ITopicReader topics, long maxRows, long maxBytes, Serv
     /// </summary>
     public Action<RowProblem?> Report => field ??= CountDroppedRow;
 
+    public bool HasWrappedSum { get; private set; }
+
     public CancellationToken Cancellation { get; private set; }
 
     /// <exception cref="SqlException">A setting for a limit is invalid.</exception>
@@ -66,6 +68,14 @@ internal sealed class Run(ITopicReader topics, long maxRows, long maxBytes, Serv
         }
 
         _startupTasks.Clear();
+    }
+
+    public void ReportWrappedSum()
+    {
+        HasWrappedSum = true;
+
+        // A view that recomputes a sum reads no flag. Its query listens to the problems of rows.
+        RowProblems.ReportWrappedSum();
     }
 
     /// <summary>Releases the memory of the rows that were kept until the end.</summary>
