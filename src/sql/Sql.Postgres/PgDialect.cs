@@ -75,6 +75,8 @@ internal sealed class PgDialect(PgContext context) : IDialect
 
     public Func<object, object?>? FindKeyConversion(SqlType type) => JsonbEquality.FindConversion(type, context);
 
+    public SortKeyConversion? FindSortKeyConversion(SqlType type) => JsonbOrder.FindConversion(type, context);
+
     public SqlType RecordTypeOf(SqlType type)
     {
         if (type == PgTypes.Varchar)

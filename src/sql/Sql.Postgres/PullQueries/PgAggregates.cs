@@ -367,12 +367,15 @@ internal sealed class PgAggregates
     /// </summary>
     private Aggregation CreateOrderedSetAggregate(SqlType result, Compiled value, Func<List<object>, object?> finish)
     {
-        RowSorter.CheckIsSortable(value.Type ?? SqlType.String, new PgDialect(_context));
+        var dialect = new PgDialect(_context);
+        RowSorter.CheckIsSortable(value.Type ?? SqlType.String, dialect);
+        var selectKey = ValueKeys.FindSortKeySelector([0], _ => value.Type, dialect) ?? (row => row);
         var order =
             new RowOrder([new SortColumn(0, _call.OrderBy[0].IsDescending, NullsFirst: false)], PgOrder.Compare);
         return CreateCollectingAggregate(result, [value], rows =>
         {
-            var sorted = rows.Where(row => row[0] is not null).Order(order).Select(row => row[0]!).ToList();
+            var withValues = rows.Where(row => row[0] is not null);
+            var sorted = withValues.OrderBy(selectKey, order).Select(row => row[0]!).ToList();
             return sorted.Count > 0 ? finish(sorted) : null;
         });
     }

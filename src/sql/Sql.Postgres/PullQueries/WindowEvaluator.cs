@@ -74,8 +74,8 @@ internal static class WindowEvaluator
             var sorts = orderings.Select(
                 (ordering, index) =>
                     new SortColumn(index, ordering.IsDescending, ordering.NullsFirst == true)).ToList();
-            _keys =
-                [.. orderings.Select(ordering => ValueKeys.ConvertToKey(compiler.Compile(ordering.Value), dialect))];
+            var values = orderings.Select(ordering => compiler.Compile(ordering.Value));
+            _keys = [.. values.Select(value => ValueKeys.ConvertToSortKey(value, dialect))];
             _functions = functions;
             _partitionOrder = new RowOrder(sorts.Take(over.PartitionBy.Count), PgOrder.Compare);
             _fullOrder = new RowOrder(sorts, PgOrder.Compare);

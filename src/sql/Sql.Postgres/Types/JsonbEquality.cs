@@ -14,7 +14,8 @@ internal static class JsonbEquality
     public static object? ConvertArgument(object? value, SqlType type, PgContext context) =>
         AppliesTo(type, context) ? ToKey(value, type) : value;
 
-    private static bool AppliesTo(SqlType type, PgContext context) =>
+    /// <summary>Views of release 0.4.0 compare by text, because their state has no keys.</summary>
+    public static bool AppliesTo(SqlType type, PgContext context) =>
         HoldsJsonb(type) && !context.Session.HasRelease04Semantics;
 
     private static bool HoldsJsonb(SqlType type) => type switch

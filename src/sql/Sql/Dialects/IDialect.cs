@@ -7,6 +7,9 @@ using Milena.Sql.Views;
 
 namespace Milena.Sql.Dialects;
 
+/// <summary>Converts values to keys that are in the order of the values. Equal values get identical keys.</summary>
+internal sealed record SortKeyConversion(SqlType KeyType, Func<object, object?> ToKey);
+
 /// <summary>
 /// The dialect-specific steps of binding a query. The parsers of all dialects produce the same syntax trees.
 /// </summary>
@@ -59,6 +62,9 @@ internal interface IDialect
     /// Finds the conversion that makes the equal values of a type identical; null if they are so already.
     /// </summary>
     Func<object, object?>? FindKeyConversion(SqlType type);
+
+    /// <summary>Finds the conversion that <see cref="Compare"/> needs for a type; null if it needs none.</summary>
+    SortKeyConversion? FindSortKeyConversion(SqlType type);
 
     /// <summary>
     /// Maps a type of this dialect to the equivalent type used for topic records. Returns the type unchanged if it has

@@ -55,6 +55,8 @@ internal sealed class KsqlDialect : IDialect, IViewDialect
 
     public Func<object, object?>? FindKeyConversion(SqlType type) => null;
 
+    public SortKeyConversion? FindSortKeyConversion(SqlType type) => null;
+
     public SqlType RecordTypeOf(SqlType type) => type;
 
     public int Compare(object left, object right) => Values.Compare(left, right);

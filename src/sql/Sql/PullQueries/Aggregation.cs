@@ -83,8 +83,8 @@ internal sealed record Aggregation(SqlType Result, Compiled[] Arguments, Func<Ac
 
         var argumentCount = Arguments.Length;
         var sortKeys = call.OrderBy.Select(
-            ordering => ValueKeys.ConvertToKey(compiler.Compile(ordering.Value), dialect));
-        Compiled[] arguments = [.. Arguments, .. sortKeys];
+            ordering => ValueKeys.ConvertToSortKey(compiler.Compile(ordering.Value), dialect));
+        List<Compiled> arguments = [.. Arguments, .. sortKeys];
         var sorts = call.OrderBy.Select((ordering, index) =>
             new SortColumn(argumentCount + index, ordering.IsDescending, ordering.NullsFirst == true)).ToList();
 
@@ -93,7 +93,14 @@ internal sealed record Aggregation(SqlType Result, Compiled[] Arguments, Func<Ac
         {
             for (var index = 0; index < argumentCount; index++)
             {
-                sorts.Add(new SortColumn(index, IsDescending: false, NullsFirst: false));
+                var column = index;
+                if (ValueKeys.HasSortKey(Arguments[index].Type, dialect))
+                {
+                    column = arguments.Count;
+                    arguments.Add(ValueKeys.ConvertToSortKey(Arguments[index], dialect));
+                }
+
+                sorts.Add(new SortColumn(column, IsDescending: false, NullsFirst: false));
             }
         }
 
@@ -104,7 +111,7 @@ internal sealed record Aggregation(SqlType Result, Compiled[] Arguments, Func<Ac
         var distinctBy = call.IsDistinct
             ? ValueKeys.CreateComparer(arguments.Select(argument => argument.Type), dialect)
             : null;
-        return new Aggregation(Result, arguments, () => new ListAccumulator(distinctBy, finish));
+        return new Aggregation(Result, [.. arguments], () => new ListAccumulator(distinctBy, finish));
 
         object? AggregateBufferedRows(IReadOnlyCollection<object?[]> rows)
         {

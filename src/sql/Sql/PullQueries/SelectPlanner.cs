@@ -76,7 +76,7 @@ internal sealed class SelectPlanner(SelectNode select, FunctionCatalog functions
         return AddStep(rows, source => RowSorter.DistinctAsync(source.Read(), comparer, run));
     }
 
-    /// <summary>Values with several forms are sorted by their keys, which are appended once for each row.</summary>
+    /// <summary>Some values are sorted by keys, which are appended once for each row.</summary>
     private Relation PlanOrder(Relation rows, Compiled[] values)
     {
         // As in PostgreSQL, the result is also sorted by the expressions of DISTINCT ON that ORDER BY lacks.
@@ -85,7 +85,8 @@ internal sealed class SelectPlanner(SelectNode select, FunctionCatalog functions
             .Select(column => new SortColumn(column, IsDescending: false, NullsFirst: false));
         List<SortColumn> sorts = [.. select.Sorts, .. moreSorts];
         var sorted = sorts.ConvertAll(sort => sort.Column);
-        if (ValueKeys.FindSelector(sorted, column => values[column].Type, functions.Dialect) is not { } selectKeys)
+        var selectKeys = ValueKeys.FindSortKeySelector(sorted, column => values[column].Type, functions.Dialect);
+        if (selectKeys is null)
         {
             return PlanSort(rows, sorts, distinctOn);
         }

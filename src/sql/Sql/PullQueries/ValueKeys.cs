@@ -3,7 +3,10 @@ using Milena.Sql.Dialects;
 
 namespace Milena.Sql.PullQueries;
 
-/// <summary>Compares by keys where equal values have several forms, such as 1.0 and 1 in jsonb.</summary>
+/// <summary>
+/// Compares by keys where equal values have several forms, such as 1.0 and 1 in jsonb. Sorts by keys where the form
+/// has another order than the value, such as 10 and 9 in jsonb.
+/// </summary>
 /// <remarks>A key is never shown.</remarks>
 internal static class ValueKeys
 {
@@ -35,6 +38,33 @@ internal static class ValueKeys
         return row => Parts.EvaluateAll(keys, row);
     }
 
+    public static bool HasSortKey(SqlType? type, IDialect dialect) => FindSortConversion(type, dialect) is not null;
+
+    /// <returns>The same instance if its values are their own sort keys.</returns>
+    public static Compiled ConvertToSortKey(Compiled value, IDialect dialect)
+    {
+        if (FindSortConversion(value.Type, dialect) is not var (keyType, toKey))
+        {
+            return value;
+        }
+
+        return new Compiled(keyType, row => value.Evaluate(row) is { } found ? toKey(found) : null);
+    }
+
+    /// <summary>As <see cref="FindSelector"/>, for sort keys.</summary>
+    public static Func<object?[], object?[]>? FindSortKeySelector(
+        IReadOnlyList<int> columns, Func<int, SqlType?> getType, IDialect dialect)
+    {
+        if (!columns.Any(column => HasSortKey(getType(column), dialect)))
+        {
+            return null;
+        }
+
+        var values = columns.Select(column => new Compiled(getType(column), row => row[column]));
+        Compiled[] keys = [.. values.Select(value => ConvertToSortKey(value, dialect))];
+        return row => Parts.EvaluateAll(keys, row);
+    }
+
     /// <summary>Creates the comparer for rows that have a value of each type.</summary>
     public static IEqualityComparer<object?[]> CreateComparer(IEnumerable<SqlType?> types, IDialect dialect)
     {
@@ -45,6 +75,9 @@ internal static class ValueKeys
 
     private static Func<object, object?>? FindConversion(SqlType? type, IDialect dialect) =>
         type is null ? null : dialect.FindKeyConversion(type);
+
+    private static SortKeyConversion? FindSortConversion(SqlType? type, IDialect dialect) =>
+        type is null ? null : dialect.FindSortKeyConversion(type);
 
     private sealed class KeyComparer(Func<object?[], object?[]> selectKeys) : IEqualityComparer<object?[]>
     {

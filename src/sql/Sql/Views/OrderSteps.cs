@@ -50,7 +50,7 @@ internal sealed class OrderSteps(ViewContext context)
         return top.Select([.. columns.Select(index => (top.Scope.Columns[index], top.GetColumnValue(index)))]);
     }
 
-    /// <summary>Appends the keys of sorted values that have several forms, so that equal values are peers.</summary>
+    /// <summary>Appends the keys of the sorted values that have one.</summary>
     private (ViewNode Node, IReadOnlyList<SortColumn> Sorts) AddSortKeys(
         ViewNode input, IReadOnlyList<SortColumn> sorts)
     {
@@ -59,9 +59,9 @@ internal sealed class OrderSteps(ViewContext context)
         foreach (var (index, sort) in sorts.Index())
         {
             var value = input.GetColumnValue(sort.Column);
-            if (ValueKeys.HasSeveralForms(value.Type, dialect))
+            if (ValueKeys.HasSortKey(value.Type, dialect))
             {
-                var sortKey = new RowValue(ValueKeys.ConvertToKey(value.Compiled, dialect), value.Uses);
+                var sortKey = new RowValue(ValueKeys.ConvertToSortKey(value.Compiled, dialect), value.Uses);
                 input = input.WithColumns([sortKey], context).Node;
                 keySorts[index] = sort with { Column = input.Width - 1 };
             }

@@ -22,6 +22,9 @@ public sealed class JsonbGroupingTests
     [InlineData("SELECT j FROM t INTERSECT SELECT '1.000'", "1.0", "1.00")]
     [InlineData("SELECT id, rank() OVER (ORDER BY j) FROM t", "1|1 2|1 3|3", "2|1 3|2")]
     [InlineData("SELECT id FROM t ORDER BY j, id DESC LIMIT 1", "2", "2")]
+    [InlineData("SELECT id FROM t ORDER BY to_jsonb(id * 5) LIMIT 1", "1", "2")]
+    [InlineData("SELECT id, rank() OVER (ORDER BY to_jsonb(id * 4)) FROM t", "1|1 2|2 3|3", "2|1 3|2")]
+    [InlineData("SELECT (array_agg(DISTINCT to_jsonb(id * 4)))[1] AS least FROM t", "4", "8")]
     public void Equal_values_form_one_group_while_rows_come_and_go(string sql, string expected, string afterDeletion)
     {
         foreach (var layout in new[] { ViewLayout.SingleTask, ViewLayout.Parallel })
