@@ -7,7 +7,10 @@ internal static class WrittenBytes
     private const int MinUnusedBytes = 1 << 20;
     private const int MaxUnusedBytes = 16 << 20;
 
-    /// <returns>A position that no batch after <paramref name="start"/> reaches beyond.</returns>
+    /// <returns>
+    /// A position in the first long run of zeros after <paramref name="start"/>. Only a power cut that has left a hole
+    /// of that length can have left batches beyond it.
+    /// </returns>
     public static int FindEnd(Segment segment, int start, LogSettings settings)
     {
         if (!settings.Preallocate)
