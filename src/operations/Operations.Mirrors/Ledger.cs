@@ -18,9 +18,10 @@ internal readonly record struct LedgerChange<TKey>(TKey Key, string? Value);
 /// mark is set to <c>new/former</c>; afterwards, to <c>new</c>. If the supervisor crashes in between, both digests
 /// match, so the state is not mistaken for a local edit or deletion.
 /// <para>
-/// After the last cutover, the source may be dismantled, so what it deletes stays here with the mark <c>kept</c>. The
-/// exception is a value that first arrived after that cutover, such as a temporary grant. Its digest has the prefix
-/// <c>late/</c>, which matches no value in any release.
+/// After the last cutover, the source may be dismantled, so what it deletes stays here. Its mark is then
+/// <c>kept/digest</c> until the source has the key again. The exception is a value that first arrived after that
+/// cutover, such as a temporary grant: its mark is <c>late/digest</c>, or <c>new/late/former</c> during a change.
+/// Neither word matches a value in any release.
 /// </para>
 /// </remarks>
 internal sealed class Ledger<TKey>
@@ -151,8 +152,10 @@ internal sealed class Ledger<TKey>
         }
 
         RefreshMark(name, markParts, local);
-        var isUnchangedCopy = markParts.Contains(ComputeDigest(local));
-        var isKept = source is null && _isCutOver && !isLate;
+        var localDigest = ComputeDigest(local);
+        var isUnchangedCopy = markParts.Contains(localDigest);
+        var outlivesSource = markParts is [Kept, _] || (_isCutOver && !isLate);
+        var isKept = source is null && outlivesSource;
         if (isUnchangedCopy && !isKept)
         {
             if (source != local)
@@ -168,10 +171,9 @@ internal sealed class Ledger<TKey>
             CreatedLocally.Add(key);
         }
 
-        var wasCopied = isUnchangedCopy || markParts is [Kept];
-        if (source is null && wasCopied)
+        if (source is null && isUnchangedCopy)
         {
-            _markUpdates[name] = Kept;
+            _markUpdates[name] = $"{Kept}/{localDigest}";
             Leftovers.Add(key);
         }
         else if (source is null)
@@ -192,9 +194,9 @@ internal sealed class Ledger<TKey>
             // An earlier change was applied but not confirmed.
             _markUpdates[name] = local is null ? null : FormatMark(name, localDigest);
         }
-        else if (markParts is [Late, var copiedDigest])
+        else if (markParts is [Late or Kept, var copiedDigest])
         {
-            // The prefix ends with a failback, so that the next cutover keeps the value like any other.
+            // A prefix ends with its reason: a failback ends the first, and the key's return to the source the second.
             _markUpdates[name] = FormatMark(name, copiedDigest);
         }
     }

@@ -127,7 +127,7 @@ internal sealed class AccessCopier : IMirrorCopier
         notes.AddRange(
             rejected.Select(entry => new MirrorNote(RuleText.Of(entry.Key), entry.Error.Message, IsWarning: true)));
         notes.AddRange(sourceRules.Except(ledger.Differences).Select(guard.FindEffectOnOwnTopics).OfType<MirrorNote>());
-        notes.AddRange(ledger.Leftovers.Select(DescribeLeftover));
+        notes.AddRange(ledger.Leftovers.Select(rule => guard.FindObjectionToDeleting(rule) ?? DescribeLeftover(rule)));
         return notes;
 
         async Task ApplyChangeAsync(LedgerChange<AclRule> change)
@@ -155,7 +155,7 @@ internal sealed class AccessCopier : IMirrorCopier
 
     private static MirrorNote DescribeLeftover(AclRule rule) => new(
         RuleText.Of(rule),
-        $"The source has deleted it after the last cutover, so it stays. "
+        "The source has deleted it after the last cutover, so it stays. "
             + $"To delete it: {RuleText.CommandToDelete(rule)}");
 
     private static MirrorNote? FindObjection(RuleGuard guard, LedgerChange<AclRule> change) =>

@@ -168,6 +168,13 @@ public sealed class MirroredAccessTests
             [(RuleText.Of(CreateRule("ann")), false), ("user ann", false)],
             notes.Select(note => (note.Subject, note.IsWarning)));
 
+        // What returns to the source follows it again.
+        await GrantAsync("ann");
+        await target.HandBackMirrorTopicsAsync("old", ["orders"], Wait.Timeout);
+        await AssertAccessAsync("ann");
+        await RevokeAsync("ann");
+        await AssertAccessAsync();
+
         static AclRule CreateRule(string user) => Reads with { Principal = $"User:{user}", ResourceName = "*" };
 
         async Task GrantAsync(string user)
