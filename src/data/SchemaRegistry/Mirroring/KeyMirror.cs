@@ -160,8 +160,8 @@ internal sealed class KeyMirror(KeyLog log, RemoteKeys source, string sourceName
         foreach (var dek in deks)
         {
             var local = state.FindDek(dek.Key);
-            long? deletedAtMs = dek.Deleted == true ? local?.DeletedAtMs ?? NowMs : null;
-            var copy = dek with { CopiedFrom = origin, DeletedAtMs = deletedAtMs };
+            var deletedAtMs = local?.DeletedAtMs ?? NowMs;
+            var copy = dek with { CopiedFrom = origin, DeletedAtMs = dek.Deleted == true ? deletedAtMs : null };
             var mayReplace = local is null || HasSameMaterial(local, dek);
             if (mayReplace && local != copy)
             {

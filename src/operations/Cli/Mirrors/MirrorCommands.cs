@@ -314,7 +314,7 @@ internal static class MirrorCommands
         if (unmirrored.Count > 0)
         {
             var names = FormatTopics(unmirrored);
-            PrintWarnings(session, [$"Offsets of groups flow back without any results in unmirrored topics: {names}."]);
+            PrintWarnings(session, [$"Offsets of groups flow back, but results in unmirrored topics do not: {names}."]);
         }
     }
 

@@ -137,7 +137,7 @@ public sealed class MirrorCommandTests(MilenaFixture milena) : CommandTest(milen
         var failback = await Run.OfAsync(["mirror", "back", "old", "--all", "--server", target.BootstrapServers]);
 
         Assert.Equal(
-            "milena: Offsets of groups flow back without any results in unmirrored topics: totals.\n", failback.Errors);
+            "milena: Offsets of groups flow back, but results in unmirrored topics do not: totals.\n", failback.Errors);
     }
 
     [SkippableFact]
