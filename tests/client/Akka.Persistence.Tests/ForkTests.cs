@@ -189,17 +189,17 @@ public sealed class ForkTests(MilenaFixture milena)
     }
 
     [Fact]
-    public async Task An_upgrade_does_not_report_an_offset_beyond_a_cutover_of_the_old_release()
+    public async Task An_offset_without_a_log_is_reported_if_a_failback_has_brought_the_fork()
     {
         await using var app = await StartAsync();
         await app.WriteAsync("a", JournalTests.Events(1, 3));
         await ForkAsync(app.Topic, _ => 2, hasLogId: false);
-        await using var upgraded = await StartAsync(app.Topic);
-        await upgraded.WriteAsync("a", JournalTests.Events(30, 31));
+        await using var returned = await StartAsync(app.Topic);
+        await returned.WriteAsync("a", JournalTests.Events(30, 31));
 
-        Assert.Equal([new Booked(31)], await QueryAsync(upgraded, "3"));
+        Assert.Equal([new Booked(31)], await QueryAsync(returned, "3"));
 
-        Assert.Equal(PersistenceHealthStatus.Healthy, (await upgraded.CheckJournalAsync()).Status);
+        Assert.Equal(PersistenceHealthStatus.Degraded, (await returned.CheckJournalAsync()).Status);
     }
 
     [Fact]

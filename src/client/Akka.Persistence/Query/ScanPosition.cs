@@ -56,9 +56,7 @@ internal sealed class ScanPosition(
     /// <summary>An offset without a log cannot be refused, because it may have been stored after the fork.</summary>
     private void WarnIfStartIsBeyondFork(LogHistory history)
     {
-        // Release 0.4.0 gave a copy no log id. An upgrade must not report projections that have run since such a fork.
-        var isOldFork = history.LogId == history.TopicId;
-        if (start is null || isOldFork)
+        if (start is null)
         {
             return;
         }
