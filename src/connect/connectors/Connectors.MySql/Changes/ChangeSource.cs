@@ -112,7 +112,7 @@ internal sealed class ChangeSource(
         if (NeedsSnapshot())
         {
             await using var snapshotSession = await server.OpenAsync(cancellation);
-            var snapshot = new Snapshot(server, snapshotSession, catalog, state, settings, _envelope, context, types);
+            var snapshot = new Snapshot(server, snapshotSession, state, settings, _envelope, context, types);
             var streamStart = await snapshot.BeginAsync(StreamsChanges, cancellation);
             var snapshotPoint = streamStart.Point;
             if (StreamsChanges)

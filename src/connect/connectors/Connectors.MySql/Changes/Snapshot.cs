@@ -4,11 +4,9 @@ namespace Milena.Connectors.MySql;
 
 /// <summary>Reads the existing rows as of one binlog position.</summary>
 /// <param name="session">A session that only the snapshot uses.</param>
-/// <param name="currentCatalog">Uses another session, because MySQL shows a snapshot the catalog of its start.</param>
 internal sealed class Snapshot(
     Server server,
     Session session,
-    TableCatalog currentCatalog,
     ServerState state,
     MySqlSettings settings,
     Envelope envelope,
@@ -170,7 +168,7 @@ internal sealed class Snapshot(
         var times = new Dictionary<TableName, string?>();
         foreach (var table in await ListAsync(cancellation))
         {
-            times[table] = await currentCatalog.FindCreationTimeAsync(table, cancellation);
+            times[table] = await _catalog.FindCreationTimeAsync(table, cancellation);
         }
 
         return times;
@@ -184,6 +182,9 @@ internal sealed class Snapshot(
             return;
         }
 
+        // MySQL shows a snapshot the catalog of its start. A proxy may close a session that waits for this.
+        await using var newSession = await server.OpenAsync(cancellation);
+        var currentCatalog = new TableCatalog(newSession, settings, state.IsMariaDb);
         if (await currentCatalog.FindCreationTimeAsync(name, cancellation) != _creationTimes.GetValueOrDefault(name))
         {
             throw new RetriableException(
