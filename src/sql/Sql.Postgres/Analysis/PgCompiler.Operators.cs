@@ -202,8 +202,8 @@ internal sealed partial class PgCompiler
             throw CreateUndefinedOperatorError(sign, left, right);
         }
 
-        left = CastForComparison(left, type);
-        right = CastForComparison(right, type);
+        left = isEquality ? CastForComparison(left, type) : CastForOrdering(left, type);
+        right = isEquality ? CastForComparison(right, type) : CastForOrdering(right, type);
         if (sign == NotDistinct)
         {
             return CreateExpression(
@@ -231,6 +231,12 @@ internal sealed partial class PgCompiler
     /// <summary>Casts a value for a comparison. The spaces that pad a <c>character(n)</c> do not count.</summary>
     private Compiled CastForComparison(Compiled value, SqlType type) =>
         type == PgTypes.Bpchar ? CastTo(CastTo(value, type), SqlType.String) : CastToKey(value, type);
+
+    /// <summary>Casts a value so that its comparisons agree with ORDER BY.</summary>
+    private Compiled CastForOrdering(Compiled value, SqlType type) =>
+        JsonbOrder.FindConversion(type, context) is { } conversion
+            ? CreateStrictCall(conversion.KeyType, CastTo(value, type), conversion.ToKey)
+            : CastForComparison(value, type);
 
     /// <summary>
     /// PostgreSQL sorts NaN above all numbers, whereas .NET sorts it below, so the comparison is reversed for NaN.

@@ -213,7 +213,13 @@ internal sealed class PgAggregates
         }
 
         var resultType = type == PgTypes.Varchar ? SqlType.String : type;
-        return CreateFold(resultType, (left, right) => Math.Sign(PgOrder.Compare(left, right)) == sign ? left : right);
+        Func<object, object, int> compare = PgOrder.Compare;
+        if (JsonbOrder.FindConversion(type, _context) is { ToKey: var toKey })
+        {
+            compare = (left, right) => PgOrder.Compare(toKey(left)!, toKey(right)!);
+        }
+
+        return CreateFold(resultType, (left, right) => Math.Sign(compare(left, right)) == sign ? left : right);
     }
 
     private Aggregation? CreateBooleanFold(Func<bool, bool, bool> combine)
