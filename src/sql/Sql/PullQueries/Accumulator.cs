@@ -130,6 +130,18 @@ internal sealed class WrappingSum(SqlType type, Run run) : Accumulator
     }
 }
 
+/// <summary>ksqlDB's AVG of whole numbers. Unlike a stream's, its sum cannot wrap around.</summary>
+internal sealed class IntegerAverage : Accumulator
+{
+    private readonly IntegerSum _sum = new((sum, count) => (double)sum / count);
+
+    public override void Add(object?[] arguments, Run.Holding held) => _sum.Add(arguments, held);
+
+    public override void Merge(Accumulator later) => _sum.Merge(((IntegerAverage)later)._sum);
+
+    public override object? Result() => _sum.Result() ?? 0.0;
+}
+
 /// <summary>Combines the values that are not null into one.</summary>
 /// <param name="combine">Must be associative.</param>
 /// <param name="finish">

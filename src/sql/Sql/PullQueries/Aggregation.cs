@@ -63,8 +63,15 @@ internal sealed record Aggregation(SqlType Result, Compiled[] Arguments, Func<Ac
         var canWrap = hasIntegerResult && call.Name is "SUM" or "SUM_LIST";
         return new Aggregation(aggregate.Result, arguments, CreateAccumulator) { Merges = canMerge };
 
-        Accumulator CreateAccumulator() =>
-            canWrap ? new WrappingSum(aggregate.Result, run) : new StreamAggregate(aggregate);
+        Accumulator CreateAccumulator()
+        {
+            if (call.Name == "AVG" && arguments[0].Type == SqlType.Bigint)
+            {
+                return new IntegerAverage();
+            }
+
+            return canWrap ? new WrappingSum(aggregate.Result, run) : new StreamAggregate(aggregate);
+        }
     }
 
     /// <summary>For DISTINCT and ORDER BY: buffers all rows' arguments, and aggregates them at the end.</summary>

@@ -20,6 +20,8 @@ public sealed class WrappedSumTests(BrokerFixture broker) : IClassFixture<Broker
             ("SELECT SUM(small), SUM(large) FROM sales;", "[2000000000,9000000000000000000]", false),
             ("SELECT SUM(CAST(small AS BIGINT)) FROM sales WHERE small > 0;", "[4000000000]", false),
             ("SELECT SUM(small) FROM sales WHERE small = 0;", "[0]", false),
+            ("SELECT CAST(AVG(large) AS BIGINT) FROM sales WHERE small > 0;", "[9000000000000000000]", false),
+            ("SELECT CAST(AVG(large) AS BIGINT) FROM sales WHERE small = 0;", "[0]", false),
         ];
         await using var sql = await StartWithSalesAsync("pulled_sums");
         using var client = new SqlClient(sql.Address.AbsoluteUri);
