@@ -15,7 +15,7 @@ namespace Milena.Sql.Server.Running;
 internal sealed class ReadAccess(UserPermissions rights, params IEnumerable<string> granted)
 {
     private const string WrappedSumWarning =
-        $"A sum of integers has wrapped around, so it is wrong. {QueryDrops.WrappedSumAdvice}";
+        $"A sum of integers has wrapped around, so it may be wrong. {QueryDrops.WrappedSumAdvice}";
 
     private ImmutableArray<string> _topics = [.. granted.Distinct()];
 

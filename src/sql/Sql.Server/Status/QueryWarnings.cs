@@ -48,7 +48,7 @@ internal sealed class QueryWarnings(Plan query, SqlOptions options, AdminClient 
         {
             yield return CreateWarning(
                 "wrapped sum",
-                $"A sum of integers in the query {query.Id} has wrapped around, so it is wrong.",
+                $"A sum of integers in the query {query.Id} has wrapped around, so it may be wrong.",
                 $"{QueryDrops.WrappedSumAdvice} Then create the query again.");
         }
 
