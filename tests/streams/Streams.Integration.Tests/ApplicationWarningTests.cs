@@ -105,6 +105,19 @@ public sealed class ApplicationWarningTests(BrokerFixture milena) : IClassFixtur
     }
 
     [Fact]
+    public async Task A_key_that_is_only_written_to_an_output_topic_is_no_warning()
+    {
+        var orders = await CreateTableAsync("orders", Partitioners.Murmur2Random);
+        (await Client.Admin.CreateTopicsAsync([new NewTopic($"{_id}-out", 1)])).ThrowIfFailed();
+        orders.ToStream().SelectKey((_, order) => new Tally(1) { Last = order }).To($"{_id}-out");
+        await using var app = _builder.Start(Client, _id, new StreamsOptions { CommitInterval = TimeSpan.Zero });
+
+        await milena.Broker.WhenCommittedAsync(_id, KeyCount);
+
+        Assert.Empty(app.Warnings);
+    }
+
+    [Fact]
     public async Task A_key_that_loses_a_member_in_a_store_is_a_warning()
     {
         var orders = await CreateTableAsync("orders", Partitioners.Murmur2Random);

@@ -7,18 +7,17 @@ namespace Milena.Streams;
 /// <param name="partitions">The partition count of the topic.</param>
 public delegate int? StreamPartitioner<in TKey, in TValue>(string topic, TKey key, TValue value, int partitions);
 
+/// <param name="keyCheck">Samples the keys that the application reads back; null for an output topic.</param>
 internal sealed class SinkNode<TKey, TValue>(
     Func<Record<TKey, TValue>, string> topicOf,
     ISerde<TKey> keys,
     ISerde<TValue> values,
-    StreamPartitioner<TKey, TValue>? partitioner)
+    StreamPartitioner<TKey, TValue>? partitioner,
+    RoundTripCheck<TKey>? keyCheck)
     : Receiver<TKey, TValue>
 {
     private readonly IWindowedKeys<TKey>? _windowedKeys = partitioner is null ? keys as IWindowedKeys<TKey> : null;
     private readonly ArrayBufferWriter<byte> _keyBuffer = new();
-
-    /// <summary>A store behind a repartition topic gets keys that have lost their members already.</summary>
-    private readonly RoundTripCheck<TKey>? _keyCheck = (keys as ILossySerde<TKey>)?.RoundTripCheck;
     private IOutput _output = null!;
 
     /// <summary>Null unless it writes to a <see cref="TimedTopic"/>.</summary>
@@ -39,7 +38,7 @@ internal sealed class SinkNode<TKey, TValue>(
         _output.Send(topic, partition, outgoing, keys, values);
         if (record.HasKey)
         {
-            _keyCheck?.SampleKey(record.Key);
+            keyCheck?.SampleKey(record.Key);
         }
     }
 

@@ -39,7 +39,9 @@ internal sealed class TopicNames(string applicationId, IReadOnlySet<string> inte
     private readonly Regex _internalTopicPattern = new(
         $@"^{Regex.Escape(applicationId)}-.*-(?:changelog|repartition|(?:subscription-registration|subscription-response|SUBSCRIPTION-REGISTRATION-\d+|SUBSCRIPTION-RESPONSE-\d+)-topic)$");
 
-    public string ResolveTopic(string topic) => internalTopics.Contains(topic) ? $"{applicationId}-{topic}" : topic;
+    public bool IsInternal(string topic) => internalTopics.Contains(topic);
+
+    public string ResolveTopic(string topic) => IsInternal(topic) ? $"{applicationId}-{topic}" : topic;
 
     public string GetChangelogTopic(string store) => $"{applicationId}-{store}-changelog";
 
@@ -86,11 +88,14 @@ internal sealed class SinkDefinition<TKey, TValue>(
     {
         if (Topic is null)
         {
-            return new SinkNode<TKey, TValue>(topicOf!, keys, values, partitioner);
+            return new SinkNode<TKey, TValue>(topicOf!, keys, values, partitioner, keyCheck: null);
         }
 
         var fixedTopic = names.ResolveTopic(Topic);
-        return new SinkNode<TKey, TValue>(_ => fixedTopic, keys, values, partitioner);
+
+        // A store behind a repartition topic gets keys that have lost their members already.
+        var keyCheck = names.IsInternal(Topic) ? (keys as ILossySerde<TKey>)?.RoundTripCheck : null;
+        return new SinkNode<TKey, TValue>(_ => fixedTopic, keys, values, partitioner, keyCheck);
     }
 }
 
