@@ -82,7 +82,7 @@ internal static class Slots
             var action = exists ? "change" : "create";
             throw new ConnectException(
                 $"The user may not {action} the publication {settings.Publication}: {e.MessageText}. Let its owner do that: "
-                + $"CREATE PUBLICATION {Quote(settings.Publication)} FOR TABLE ...",
+                + $"CREATE PUBLICATION {Quote(settings.Publication)} FOR TABLE <tables>",
                 e);
         }
     }
@@ -109,7 +109,7 @@ internal static class Slots
             case "disabled" when !exists:
                 throw new ConnectException(
                     $"There is no publication {settings.Publication}, and {CaptureConfig.CreatePublication}=disabled. Create it: "
-                    + $"CREATE PUBLICATION {publication} FOR TABLE ...");
+                    + $"CREATE PUBLICATION {publication} FOR TABLE <tables>");
             case "all_tables" when !exists:
                 await RunAsync(connection, $"CREATE PUBLICATION {publication} FOR ALL TABLES{options}", cancellation);
                 break;
