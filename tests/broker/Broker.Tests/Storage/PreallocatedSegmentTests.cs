@@ -4,7 +4,7 @@ using Milena.Support;
 
 namespace Milena.Broker.Tests.Storage;
 
-/// <summary>After a crash, a preallocated segment ends in zeros. Recovery tells them from damage before records.</summary>
+/// <summary>After a crash, a preallocated segment ends in zeros, which recovery must tell from damage.</summary>
 public sealed class PreallocatedSegmentTests
 {
     private const int SegmentBytes = 16 << 20;
