@@ -127,7 +127,7 @@ internal sealed class AccessCopier : IMirrorCopier
         notes.AddRange(
             rejected.Select(entry => new MirrorNote(RuleText.Of(entry.Key), entry.Error.Message, IsWarning: true)));
         notes.AddRange(sourceRules.Except(ledger.Differences).Select(guard.FindEffectOnOwnTopics).OfType<MirrorNote>());
-        notes.AddRange(ledger.Leftovers.Select(rule => guard.FindObjectionToDeleting(rule) ?? DescribeLeftover(rule)));
+        notes.AddRange(ledger.Leftovers.Select(rule => DescribeLeftover(rule, allowsWithoutAcl)));
         return notes;
 
         async Task ApplyChangeAsync(LedgerChange<AclRule> change)
@@ -153,10 +153,21 @@ internal sealed class AccessCopier : IMirrorCopier
             ];
     }
 
-    private static MirrorNote DescribeLeftover(AclRule rule) => new(
-        RuleText.Of(rule),
-        "The source has deleted it after the last cutover, so it stays. "
-            + $"To delete it: {RuleText.CommandToDelete(rule)}");
+    private static MirrorNote DescribeLeftover(AclRule rule, bool allowsWithoutAcl)
+    {
+        var text = "The source has deleted it after the last cutover, so it stays. ";
+        if (rule.Permission == AclPermission.Deny)
+        {
+            text += "It may limit other ACLs. ";
+        }
+
+        if (allowsWithoutAcl)
+        {
+            text += "A resource without any ACL is open to all. ";
+        }
+
+        return new MirrorNote(RuleText.Of(rule), $"{text}To delete it: {RuleText.CommandToDelete(rule)}");
+    }
 
     private static MirrorNote? FindObjection(RuleGuard guard, LedgerChange<AclRule> change) =>
         change.Value is null ? guard.FindObjectionToDeleting(change.Key) : guard.FindObjectionToAdding(change.Key);

@@ -26,7 +26,7 @@ internal static class UserCopy
         var local = await ReadScramKeysAsync(localAdmin, cancellation).ConfigureAwait(false);
         var ledger = new Ledger<(string User, ScramMechanism Mechanism)>(
             context, "user", key => [key.User, $"{key.Mechanism:D}"], ToLedgerValues(source), ToLedgerValues(local));
-        var usersWithLocalPassword = ledger.CreatedLocally.Select(key => key.User).ToHashSet();
+        var usersWithLocalPassword = ledger.CreatedLocally.Except(ledger.Leftovers).Select(key => key.User).ToHashSet();
         var changesByIsBlocked = ledger.Changes.ToLookup(IsBlocked);
         var rejected = await ledger.ApplyAsync([.. changesByIsBlocked[false]], ApplyChangeAsync, cancellation)
             .ConfigureAwait(false);
@@ -93,8 +93,8 @@ internal static class UserCopy
 
     private static MirrorNote DescribeLeftover(string user) => new(
         FormatSubject(user),
-        "The source has deleted its password after the last cutover, so it stays. "
-            + $"To delete the user: milena user delete {Diagnostics.Checks.QuoteForShell(user)}");
+        "The source has deleted one of its passwords after the last cutover, so that one stays. "
+            + $"If the user is no longer needed: milena user delete {Diagnostics.Checks.QuoteForShell(user)}");
 
     private static string FormatSubject(string user) => $"user {user}";
 

@@ -198,6 +198,30 @@ public sealed class MirroredAccessTests
     }
 
     [Fact]
+    public async Task A_password_that_stays_after_the_last_cutover_does_not_block_the_users_other_one()
+    {
+        await using var sourceBroker = await StartAsync("source-secret", "orders");
+        await using var targetBroker = await StartAsync("own-secret", "private");
+        var source = sourceBroker.Client.Admin;
+        var target = targetBroker.Client.Admin;
+        await source.SetScramPasswordAsync("ann", "first", ScramMechanism.Sha256, iterations: 4096);
+        await source.SetScramPasswordAsync("ann", "first", ScramMechanism.Sha512, iterations: 4096);
+        await target.StartMirrorAsync(
+            "old",
+            TwoClusters.SettingsOf(sourceBroker, "orders", [("access", "true"), .. Login("admin", "source-secret")]));
+        await targetBroker.WhenReportedAsync("old", RoundKinds.Topics, report => report.Topics.Count == 1);
+        await targetBroker.RunRoundAsync("old", MirrorEvents.Access);
+        await target.SwitchMirrorAsync("old", ["orders"], now: false, Wait.Timeout);
+
+        await source.DeleteScramPasswordAsync("ann", ScramMechanism.Sha256);
+        await source.SetScramPasswordAsync("ann", "second", ScramMechanism.Sha512, iterations: 5000);
+        await targetBroker.RunRoundAsync("old", MirrorEvents.Access);
+
+        var passwords = (await target.DescribeScramUsersAsync())["ann"];
+        Assert.Equal([4096, 5000], passwords.Select(password => password.Iterations).Order());
+    }
+
+    [Fact]
     public void Rules_that_could_lock_out_administrators_are_not_added_and_neither_is_what_they_limit()
     {
         var creates = new AclRule(AclResourceType.Cluster, Cluster, "User:*", AclOperation.Create);
