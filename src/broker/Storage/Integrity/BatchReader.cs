@@ -27,8 +27,8 @@ internal sealed class BatchReader(
     SegmentBounds bounds, LeaderEpochs? epochs, int readBytes = 1 << 18, CleanerThrottle? throttle = null) : IDisposable
 {
     /// <summary>
-    /// A longer batch is loaded only if a valid header follows it, so that a corrupt length field cannot cause a huge
-    /// allocation.
+    /// A longer batch is loaded only if a valid header follows it or its CRC is right, so that a corrupt length field
+    /// cannot cause a huge allocation.
     /// </summary>
     private const int MaxTrustedBytes = 16 << 20;
 
@@ -347,8 +347,9 @@ internal sealed class BatchReader(
 
         if (!TryReadHeader(end, out var following))
         {
-            var hasWrongLength = isLong && header.NextOffset < bounds.EndOffset;
-            return hasWrongLength ? "a batch with a wrong length" : null;
+            // Unused space or an unfinished write can follow an intact batch.
+            var mayHaveWrongLength = isLong && header.NextOffset < bounds.EndOffset;
+            return mayHaveWrongLength && !HasRightCrc(end, header) ? "a batch with a wrong length" : null;
         }
 
         var overlapsFollowing = following.BaseOffset < header.NextOffset;
@@ -359,6 +360,28 @@ internal sealed class BatchReader(
         }
 
         return beginsEpoch ? CheckForRaisedEpoch(header, following.LeaderEpoch) : null;
+    }
+
+    /// <summary>Checks the batch that ends at a position piece by piece, without loading all of it.</summary>
+    private bool HasRightCrc(int end, in RecordBatchHeader header)
+    {
+        const int PieceBytes = 1 << 18;
+
+        uint crc = 0;
+        var position = end - header.SizeInBytes + RecordBatchHeader.AttributesAt;
+        while (position < end)
+        {
+            var piece = LoadBytes(position, Math.Min(PieceBytes, end - position), readAhead: 0);
+            if (piece.IsEmpty)
+            {
+                return false;
+            }
+
+            crc = Crc32C.Append(crc, piece);
+            position += piece.Length;
+        }
+
+        return crc == header.Crc;
     }
 
     private string? CheckForRaisedEpoch(in RecordBatchHeader header, int? followingEpoch)
