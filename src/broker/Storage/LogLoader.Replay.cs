@@ -112,7 +112,7 @@ internal sealed partial class LogLoader
             endOffset = reader.NextOffset;
             if (reader.MoveNext())
             {
-                var isLastBatchOfLog = isLast && reader.IsLast;
+                var isLastBatchOfLog = isLast && (reader.IsLast || IsBeforeUnusedSpace(segment, reader));
                 if (isLastBatchOfLog && FindFaultOfLastBatch(reader.Header, endOffset) is { } lastBatchFault)
                 {
                     if (endOffset < DurableOffset)
@@ -198,6 +198,9 @@ internal sealed partial class LogLoader
             start => start.Epoch > header.LeaderEpoch && start.StartOffset < next.BaseOffset);
         return isLeftOverFromTruncation ? null : header.LeaderEpoch;
     }
+
+    private bool IsBeforeUnusedSpace(Segment segment, BatchReader reader) =>
+        settings.Preallocate && !reader.TryPeek(out _) && WrittenBytes.EndAt(segment, reader.NextPosition, settings);
 
     /// <summary>Checks the offset and epoch of the log's last batch, which has no successor to check against.</summary>
     private string? FindFaultOfLastBatch(in RecordBatchHeader header, long expectedOffset)

@@ -67,6 +67,18 @@ public sealed class PreallocatedSegmentTests
         Assert.Empty(FindDamagedFiles());
     }
 
+    [Fact]
+    public void A_raised_offset_of_the_last_batch_is_noticed()
+    {
+        var batchBytes = AppendBatches(valueBytes: 1000);
+        var content = _fixture.Disk.Content(FirstSegment);
+        RecordBatchHeader.SetBaseOffset(content.AsSpan((BatchCount - 1) * batchBytes), 1024);
+
+        Recover(content);
+
+        Assert.Equal(BatchCount - 1, Log.LogEndOffset);
+    }
+
     /// <returns>The size of each batch.</returns>
     private int AppendBatches(int valueBytes)
     {
