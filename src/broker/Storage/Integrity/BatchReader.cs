@@ -1,3 +1,4 @@
+using System.Buffers.Binary;
 using Milena.Model;
 
 namespace Milena.Storage;
@@ -260,7 +261,7 @@ internal sealed class BatchReader(
 
     /// <summary>
     /// Whether an apparently intact batch may really be the value of a record inside the damaged batch. Such a value is
-    /// followed by the rest of its record, not by another header, preallocated space or padding.
+    /// followed by the rest of its record, not by the next batch's offset, preallocated space or padding.
     /// </summary>
     private bool MayBeRecordValue(int position, in RecordBatchHeader header)
     {
@@ -278,7 +279,9 @@ internal sealed class BatchReader(
         var followingBytes = LoadBytes(end, RecordBatchHeader.Size, readBytes);
         var isPreallocatedSpace = !followingBytes.IsEmpty && !followingBytes.ContainsAnyExcept((byte)0);
         var isPadding = SegmentPadding.Matches(followingBytes, end);
-        return !isPreallocatedSpace && !isPadding;
+        var isDamagedHeader =
+            BinaryPrimitives.TryReadInt64BigEndian(followingBytes, out var offset) && offset == header.NextOffset;
+        return !isPreallocatedSpace && !isPadding && !isDamagedHeader;
     }
 
     private string? FindFaultAt(int position, out RecordBatchHeader header)

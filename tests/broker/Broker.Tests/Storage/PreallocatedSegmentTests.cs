@@ -68,6 +68,20 @@ public sealed class PreallocatedSegmentTests
     }
 
     [Fact]
+    public void An_intact_batch_between_two_damaged_headers_is_reported()
+    {
+        var batchBytes = AppendBatches(valueBytes: 1000);
+        var content = _fixture.Disk.Content(FirstSegment);
+        content[batchBytes + RecordBatchHeader.MagicAt] ^= 1;
+        content[(3 * batchBytes) + RecordBatchHeader.MagicAt] ^= 1;
+
+        Recover(content);
+
+        Assert.Equal(1, Log.LogEndOffset);
+        Assert.True(Log.Recovery.HasCutLaterBatches);
+    }
+
+    [Fact]
     public void A_raised_offset_of_the_last_batch_is_noticed()
     {
         var batchBytes = AppendBatches(valueBytes: 1000);
