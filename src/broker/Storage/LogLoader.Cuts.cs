@@ -26,18 +26,38 @@ internal sealed partial class LogLoader
             return;
         }
 
-        var end = WrittenBytes.FindEnd(segment, reader.NextPosition, settings);
-        var damage = reader.SkipDamage(searchEnd: end);
+        var unusedStart = UnusedSpace.FindStart(segment, reader.NextPosition, settings);
+        var damage = reader.SkipDamage(searchEnd: unusedStart);
         if (damage.ResumePosition == segment.Size)
         {
             return;
         }
 
         _report = _report with { HasCutLaterBatches = true };
+        var end = unusedStart < segment.Size ? FindEndOfBatches(reader, segment, unusedStart) : segment.Size;
         if (!DamagedFiles.TrySaveTornTail(_disk, segment, damage.Position, end, damage.From))
         {
             StorageEvents.CutBatchesNotKept(environment.Logger, segment.Path);
         }
+    }
+
+    /// <summary>The last batch can end in zeros, and so reach into what looks like unused space.</summary>
+    private static int FindEndOfBatches(BatchReader reader, Segment segment, int unusedStart)
+    {
+        while (reader.NextPosition < unusedStart)
+        {
+            if (reader.MoveNext())
+            {
+                continue;
+            }
+
+            if (reader.Fault is null || reader.SkipDamage(searchEnd: unusedStart).ResumePosition == segment.Size)
+            {
+                return unusedStart;
+            }
+        }
+
+        return reader.NextPosition;
     }
 
     /// <summary>Saves durable or intact committed batches before they are cut off: they may be the last copy.</summary>
@@ -105,8 +125,8 @@ internal sealed partial class LogLoader
             return true;
         }
 
-        var end = WrittenBytes.FindEnd(segment, start: 0, settings);
-        return reader.SkipDamage(searchEnd: end).ResumePosition < segment.Size;
+        var unusedStart = UnusedSpace.FindStart(segment, position: 0, settings);
+        return reader.SkipDamage(searchEnd: unusedStart).ResumePosition < segment.Size;
     }
 
     private HashSet<Segment> SelectSegmentsThatFit(List<Segment> candidates)

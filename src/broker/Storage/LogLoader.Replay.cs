@@ -199,8 +199,16 @@ internal sealed partial class LogLoader
         return isLeftOverFromTruncation ? null : header.LeaderEpoch;
     }
 
-    private bool IsBeforeUnusedSpace(Segment segment, BatchReader reader) =>
-        settings.Preallocate && !reader.TryPeek(out _) && WrittenBytes.EndAt(segment, reader.NextPosition, settings);
+    private bool IsBeforeUnusedSpace(Segment segment, BatchReader reader)
+    {
+        // Zeros in place of durable records are damage, and more batches may follow.
+        if (!settings.Preallocate || reader.NextOffset < DurableOffset || reader.TryPeek(out _))
+        {
+            return false;
+        }
+
+        return UnusedSpace.BeginsAt(segment, reader.NextPosition, settings);
+    }
 
     /// <summary>Checks the offset and epoch of the log's last batch, which has no successor to check against.</summary>
     private string? FindFaultOfLastBatch(in RecordBatchHeader header, long expectedOffset)

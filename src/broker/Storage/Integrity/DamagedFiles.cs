@@ -119,7 +119,8 @@ internal static class DamagedFiles
         var readPosition = position;
         while (readPosition < end)
         {
-            var bytesRead = segment.File.Read(readPosition, chunk);
+            var bytesToRead = Math.Min(chunk.Length, end - readPosition);
+            var bytesRead = segment.File.Read(readPosition, chunk.AsSpan(0, bytesToRead));
             if (bytesRead <= 0)
             {
                 break;

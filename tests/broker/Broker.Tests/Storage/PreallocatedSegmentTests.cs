@@ -44,7 +44,7 @@ public sealed class PreallocatedSegmentTests
         Assert.True(Log.Recovery.HasCutLaterBatches);
         var copy = _fixture.Disk.Content(Assert.Single(FindDamagedFiles()));
         Assert.True(copy.AsSpan().StartsWith(cutBytes));
-        Assert.InRange(copy.Length, cutBytes.Length, SegmentBytes / 2);
+        Assert.InRange(copy.Length, cutBytes.Length, cutBytes.Length + (64 << 10));
     }
 
     [Theory]
@@ -82,6 +82,20 @@ public sealed class PreallocatedSegmentTests
     }
 
     [Fact]
+    public void A_hole_in_durable_records_after_a_gap_does_not_end_the_log()
+    {
+        var batchBytes = AppendBatches(valueBytes: 1_000_000);
+        var content = _fixture.Disk.Content(FirstSegment);
+        RecordBatchHeader.SetBaseOffset(content, 10);
+        content.AsSpan(batchBytes, 2 * batchBytes).Clear();
+        RecordBatchHeader.SetBaseOffset(content.AsSpan(3 * batchBytes), 13);
+
+        Recover(content, recoveryPoint: 14);
+
+        Assert.Equal(14, Log.LogEndOffset);
+    }
+
+    [Fact]
     public void A_raised_offset_of_the_last_batch_is_noticed()
     {
         var batchBytes = AppendBatches(valueBytes: 1000);
@@ -105,11 +119,11 @@ public sealed class PreallocatedSegmentTests
         return (int)Log.SizeInBytes / BatchCount;
     }
 
-    private void Recover(byte[] content)
+    private void Recover(byte[] content, long recoveryPoint = 0)
     {
         Log.Dispose();
         _fixture.Disk.SetContent(FirstSegment, content);
-        var recovery = new LogRecovery(CleanShutdown: false, RecoveryPoint: 0) { IsReplica = true };
+        var recovery = new LogRecovery(CleanShutdown: false, recoveryPoint) { IsReplica = true };
         _fixture.Replace(Log.Open(LogFixture.Folder, _fixture.Settings, _fixture.Environment, recovery));
     }
 
