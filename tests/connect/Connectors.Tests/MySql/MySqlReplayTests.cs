@@ -1,3 +1,4 @@
+using Milena.Connect.Api;
 using Milena.Connectors.Tests.Changes;
 using Milena.Connectors.Tests.Jdbc;
 using Milena.Support;
@@ -169,11 +170,24 @@ public sealed class MySqlReplayTests(DatabaseServers servers)
 
         async Task CatchUpAsync()
         {
-            nameCounter++;
-            var uid = $"{-nameCounter}";
-            await RunAsync($"INSERT INTO t0 VALUES ({uid})");
-            await driver.PollUntilAsync(() => driver.Topics.RowsOf($"shop.{db.Name}.t0").Any(row => row["uid"] == uid));
+            // A snapshot can deliver a marker too, while the connector's position in the log is still far behind.
+            Struct marker;
+            do
+            {
+                nameCounter++;
+                var uid = -nameCounter;
+                await RunAsync($"INSERT INTO t0 VALUES ({uid})");
+                await driver.PollUntilAsync(() => FindMarker(uid) is not null);
+                marker = FindMarker(uid)!;
+            }
+            while (marker["op"] is not "c");
         }
+
+        Struct? FindMarker(int uid) => driver.Records
+            .Where(record => record.Topic == $"shop.{db.Name}.t0")
+            .Select(record => record.Value)
+            .OfType<Struct>()
+            .FirstOrDefault(change => change["after"] is Struct row && uid.Equals(row["uid"]));
 
         Task PrepareForDdlAsync() => logsColumns ? Task.CompletedTask : CatchUpAsync();
     }
