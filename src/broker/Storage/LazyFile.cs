@@ -106,6 +106,19 @@ internal sealed class LazyFile(IDisk disk, string path, bool keepOpen = true) : 
         }
     }
 
+    public long? FindData(long position)
+    {
+        var file = Hold();
+        try
+        {
+            return file.FindData(position);
+        }
+        finally
+        {
+            Release();
+        }
+    }
+
     /// <returns>Null also while the file is closed.</returns>
     public FileStamp? ReadStamp()
     {

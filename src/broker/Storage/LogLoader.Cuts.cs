@@ -63,6 +63,7 @@ internal sealed partial class LogLoader
     /// <summary>Saves durable or intact committed batches before they are cut off: they may be the last copy.</summary>
     private void CopyTailToDamagedFile(Segment segment, int position, long offset)
     {
+        UnusedSpace.Trim(segment, minSize: position, settings);
         DamagedFiles.SaveCopyOfTail(_disk, segment, position, offset);
         _expectedEndOffset = recovery.HighWatermark;
     }
@@ -97,6 +98,11 @@ internal sealed partial class LogLoader
         {
             DeleteSegmentsAfter(index, keptSegments: []);
             return;
+        }
+
+        foreach (var segment in laterSegments)
+        {
+            UnusedSpace.Trim(segment, minSize: 0, settings);
         }
 
         var segmentsWithBatches = laterSegments.FindAll(HasIntactBatch);

@@ -104,6 +104,13 @@ public interface IDiskFile : IDisposable
     /// <summary>Estimates whether these bytes are in the page cache. False on systems that cannot tell.</summary>
     bool IsCached(long position, int length) => false;
 
+    /// <summary>Skips a hole of a sparse file, without reading it.</summary>
+    /// <returns>
+    /// The first position from <paramref name="position"/> on that is in no hole. Null if there is none, and on systems
+    /// that cannot tell.
+    /// </returns>
+    long? FindData(long position) => null;
+
     /// <returns>Null if the file has none.</returns>
     FileStamp? ReadStamp() => null;
 

@@ -232,6 +232,18 @@ public sealed class PhysicalDisk : IDisk
 
         public bool IsCached(long position, int length) => CachedFile.IsRangeCached(handle, position, length);
 
+        public long? FindData(long position)
+        {
+            if (!OperatingSystem.IsLinux())
+            {
+                return null;
+            }
+
+            // The call moves the descriptor's position, which no read or write uses.
+            var start = LibC.Seek(handle, (nint)position, LibC.SeekData);
+            return start < 0 ? null : start;
+        }
+
         public FileStamp? ReadStamp() =>
             new FileStamp(File.GetLastWriteTimeUtc(handle).Ticks, Volatile.Read(ref _cacheLosses));
 
@@ -266,6 +278,7 @@ public sealed class PhysicalDisk : IDisk
 internal static partial class LibC
 {
     public const int DontNeed = 4; // POSIX_FADV_DONTNEED
+    public const int SeekData = 3; // SEEK_DATA
 
     public const int LockOpenFile = 37; // F_OFD_SETLK
     public const short WriteLock = 1; // F_WRLCK
@@ -286,6 +299,9 @@ internal static partial class LibC
 
     [LibraryImport("libc", EntryPoint = "posix_fadvise")]
     public static partial int Advise(SafeFileHandle descriptor, nint offset, nint length, int advice);
+
+    [LibraryImport("libc", EntryPoint = "lseek")]
+    public static partial nint Seek(SafeFileHandle descriptor, nint offset, int whence);
 
     /// <summary>If the first two arguments are 0, Linux applies the priority to the calling thread only.</summary>
     [LibraryImport("libc", EntryPoint = "setpriority")]

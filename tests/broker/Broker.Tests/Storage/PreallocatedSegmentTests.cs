@@ -5,7 +5,7 @@ using Milena.Support;
 namespace Milena.Broker.Tests.Storage;
 
 /// <summary>After a crash, a preallocated segment ends in zeros, which recovery must tell from damage.</summary>
-public sealed class PreallocatedSegmentTests
+public sealed class PreallocatedSegmentTests : IDisposable
 {
     private const int SegmentBytes = 16 << 20;
     private const int BatchCount = 4;
@@ -13,8 +13,11 @@ public sealed class PreallocatedSegmentTests
     private static readonly string FirstSegment = LogFiles.Path(LogFixture.Folder, 0, LogFiles.LogSuffix);
 
     private readonly LogFixture _fixture = new(new LogSettings { Preallocate = true, SegmentBytes = SegmentBytes });
+    private readonly DirectoryInfo _realFolder = Directory.CreateTempSubdirectory("milena-preallocated-");
 
     private Log Log => _fixture.Log;
+
+    public void Dispose() => _realFolder.Delete(recursive: true);
 
     [Theory]
     [InlineData(1000, 0, false)]
@@ -107,24 +110,87 @@ public sealed class PreallocatedSegmentTests
         Assert.Equal(BatchCount - 1, Log.LogEndOffset);
     }
 
-    /// <returns>The size of each batch.</returns>
-    private int AppendBatches(int valueBytes)
+    [SkippableTheory]
+    [InlineData(2)]
+    [InlineData(5)]
+    public void Intact_batches_behind_a_long_hole_of_a_real_file_are_reported_and_saved(int lostBatches)
     {
-        for (var i = 0; i < BatchCount; i++)
+        Skip.IfNot(OperatingSystem.IsLinux(), "Only Linux is asked for a file's holes.");
+        var batchBytes = AppendBatches(valueBytes: 1_000_000, count: lostBatches + 2);
+        var content = _fixture.Disk.Content(FirstSegment);
+        var lastPosition = (lostBatches + 1) * batchBytes;
+        var lastBatch = content.AsSpan(lastPosition, batchBytes);
+        var folder = _realFolder.CreateSubdirectory("orders-0").FullName;
+        var path = LogFiles.Path(folder, 0, LogFiles.LogSuffix);
+        using (var file = File.OpenHandle(path, FileMode.CreateNew, FileAccess.Write))
+        {
+            RandomAccess.SetLength(file, SegmentBytes);
+            RandomAccess.Write(file, content.AsSpan(0, batchBytes), fileOffset: 0);
+            RandomAccess.Write(file, lastBatch, lastPosition);
+        }
+
+        var environment = new LogEnvironment(PhysicalDisk.Instance, _fixture.Time, _fixture.Random, _fixture);
+        using var log = Log.Open(folder, _fixture.Settings, environment, AfterCrash(recoveryPoint: 0));
+
+        Assert.Equal(1, log.LogEndOffset);
+        Assert.True(log.Recovery.HasCutLaterBatches);
+        var copy = File.ReadAllBytes(Assert.Single(Directory.GetFiles(folder, $"*{LogFiles.DamagedSuffix}")));
+        Assert.True(copy.AsSpan().EndsWith(lastBatch));
+    }
+
+    [Fact]
+    public void The_copy_of_a_durable_batch_needs_no_room_for_the_unused_space()
+    {
+        var batchBytes = AppendBatches(valueBytes: 1000);
+        var content = _fixture.Disk.Content(FirstSegment);
+        var lastBatch = content.AsSpan((BatchCount - 1) * batchBytes, batchBytes);
+        RecordBatchHeader.SetBaseOffset(lastBatch, 1024);
+        _fixture.Disk.CapacityBytes = _fixture.Disk.UsedBytes + (2 << 20);
+
+        Recover(content, recoveryPoint: BatchCount);
+
+        Assert.Equal(BatchCount - 1, Log.LogEndOffset);
+        var copy = _fixture.Disk.Content(Assert.Single(FindDamagedFiles()));
+        Assert.True(copy.AsSpan().StartsWith(lastBatch));
+    }
+
+    [Fact]
+    public void A_segment_after_the_cut_is_kept_without_its_unused_space()
+    {
+        var batchBytes = AppendBatches(valueBytes: 1_000_000, count: (SegmentBytes / 1_000_000) + 1);
+        var lastSegment = LogFiles.Path(LogFixture.Folder, Log.LogEndOffset - 1, LogFiles.LogSuffix);
+        var lastBatch = _fixture.Disk.Content(lastSegment)[..batchBytes];
+        var content = _fixture.Disk.Content(FirstSegment);
+
+        Recover(content[..^batchBytes]);
+
+        Assert.True(Log.Recovery.HasCutLaterBatches);
+        var kept = _fixture.Disk.Content(Assert.Single(FindDamagedFiles()));
+        Assert.True(kept.AsSpan().StartsWith(lastBatch));
+        Assert.InRange(kept.Length, batchBytes, batchBytes + (2 << 20));
+    }
+
+    private static LogRecovery AfterCrash(long recoveryPoint) =>
+        new(CleanShutdown: false, recoveryPoint) { IsReplica = true };
+
+    /// <returns>The size of each batch.</returns>
+    private int AppendBatches(int valueBytes, int count = BatchCount)
+    {
+        for (var i = 0; i < count; i++)
         {
             Assert.Equal(ErrorCode.None, _fixture.Append(Batches.Plain(valueBytes: valueBytes)).Error);
         }
 
-        Assert.Equal(SegmentBytes, _fixture.Disk.FileLength(FirstSegment));
-        return (int)Log.SizeInBytes / BatchCount;
+        Assert.Contains(_fixture.Disk.AllFiles, path => _fixture.Disk.FileLength(path) == SegmentBytes);
+        return (int)Log.SizeInBytes / count;
     }
 
     private void Recover(byte[] content, long recoveryPoint = 0)
     {
         Log.Dispose();
         _fixture.Disk.SetContent(FirstSegment, content);
-        var recovery = new LogRecovery(CleanShutdown: false, recoveryPoint) { IsReplica = true };
-        _fixture.Replace(Log.Open(LogFixture.Folder, _fixture.Settings, _fixture.Environment, recovery));
+        _fixture.Replace(
+            Log.Open(LogFixture.Folder, _fixture.Settings, _fixture.Environment, AfterCrash(recoveryPoint)));
     }
 
     private List<string> FindDamagedFiles() =>
