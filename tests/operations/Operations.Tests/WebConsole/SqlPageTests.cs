@@ -57,6 +57,23 @@ public sealed class SqlPageTests(ConsoleFixture console)
     }
 
     [SkippableFact]
+    public async Task Running_an_empty_editor_clears_the_results()
+    {
+        var page = await console.OpenAsync("sql");
+        var editor = await ConsoleFixture.WaitForSqlEditorAsync(page);
+        await editor.EnterAsync("SELECT * FROM never_created;");
+        await editor.PressAsync("Control+Enter");
+        var error = page.GetByText("does not exist");
+        await Expect(error).ToBeVisibleAsync();
+
+        await editor.EnterAsync("");
+        await page.GetByRole(AriaRole.Button, new() { Name = "Run", Exact = true }).ClickAsync();
+
+        await Expect(error).ToBeHiddenAsync();
+        await Expect(editor).ToBeVisibleAsync();
+    }
+
+    [SkippableFact]
     public async Task The_chosen_dialect_decides_the_result()
     {
         using var sql = new SqlClient(console.Sql.AbsoluteUri);
