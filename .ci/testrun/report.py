@@ -6,6 +6,8 @@ from xml.etree import ElementTree
 import build_times
 import skips
 
+LOG_END_LINES = 20
+
 
 class Result(NamedTuple):
     job: str
@@ -64,9 +66,16 @@ def describe_incomplete_jobs(folder, jobs, results, failed):
         if name not in exit_codes:
             yield f'{name} has not finished'
         elif exit_codes[name] != '0':
-            yield f'{name} ended with exit code {exit_codes[name]}; see {folder / name}.log'
+            log = folder / f'{name}.log'
+            yield f'{name} ended with exit code {exit_codes[name]}. The end of {log}:\n{read_log_end(log)}'
         elif name not in jobs_with_results:
             yield f'{name} has no results'
+
+
+def read_log_end(log):
+    """After a crash or a hang, "dotnet test" names there the tests that were running."""
+    lines = [line for line in log.read_text(errors='replace').splitlines() if line.strip()]
+    return '\n'.join(f'    {line[:300]}' for line in lines[-LOG_END_LINES:])
 
 
 def read_results(file):
