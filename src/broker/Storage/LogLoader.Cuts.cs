@@ -60,7 +60,10 @@ internal sealed partial class LogLoader
         return reader.NextPosition;
     }
 
-    /// <summary>Saves durable or intact committed batches before they are cut off: they may be the last copy.</summary>
+    /// <summary>
+    /// Saves durable or intact committed batches before they are cut off: they may be the last copy. Trims the
+    /// segment's unused space first.
+    /// </summary>
     private void CopyTailToDamagedFile(Segment segment, int position, long offset)
     {
         UnusedSpace.Trim(segment, minSize: position, settings);
@@ -100,11 +103,6 @@ internal sealed partial class LogLoader
             return;
         }
 
-        foreach (var segment in laterSegments)
-        {
-            UnusedSpace.Trim(segment, minSize: 0, settings);
-        }
-
         var segmentsWithBatches = laterSegments.FindAll(HasIntactBatch);
         if (segmentsWithBatches.Count > 0)
         {
@@ -118,6 +116,8 @@ internal sealed partial class LogLoader
         }
         else
         {
+            // Unused space would count toward the limit for kept files.
+            segmentsWithBatches.ForEach(segment => UnusedSpace.Trim(segment, minSize: 0, settings));
             DeleteSegmentsAfter(index, SelectSegmentsThatFit(segmentsWithBatches));
         }
     }

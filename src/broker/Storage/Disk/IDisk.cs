@@ -107,7 +107,7 @@ public interface IDiskFile : IDisposable
     /// <summary>Skips a hole of a sparse file, without reading it.</summary>
     /// <returns>
     /// The first position from <paramref name="position"/> on that is in no hole. Null if there is none, and on systems
-    /// that cannot tell.
+    /// without such a call. A file system that does not track holes returns the position itself.
     /// </returns>
     long? FindData(long position) => null;
 

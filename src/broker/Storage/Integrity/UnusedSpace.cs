@@ -1,10 +1,10 @@
 namespace Milena.Storage;
 
-/// <summary>Finds the unused space of a preallocated segment.</summary>
+/// <summary>Finds and trims the unused space of a preallocated segment.</summary>
 /// <remarks>
 /// A record can consist of zeros, so only more zeros than fit into a batch count as unused space. A power cut can leave
-/// a hole of that length. A search finds the batches behind it only if the file system tells where the file has data,
-/// because reading all unused space would delay every recovery.
+/// a hole of that length. The search looks behind it only where <see cref="IDiskFile.FindData"/> reports data, because
+/// reading all unused space would delay every recovery.
 /// </remarks>
 internal static class UnusedSpace
 {
@@ -22,14 +22,24 @@ internal static class UnusedSpace
             return segment.Size;
         }
 
-        while (FindEndOfWrittenPiece(segment, position, settings) is { } end)
+        var unusedStart = position;
+        while (position < segment.Size)
         {
-            position = end;
+            if (FindEndOfWrittenPiece(segment, position, settings) is { } end)
+            {
+                unusedStart = end;
+                position = end;
+            }
+            else
+            {
+                position = SkipLongZeros(segment, position, settings);
+            }
         }
 
-        return position;
+        return unusedStart;
     }
 
+    /// <summary>Also true at a long hole. Recovery cuts the log there, so the batch before it is the last.</summary>
     public static bool BeginsAt(Segment segment, int position, LogSettings settings) =>
         settings.Preallocate && FindEndOfWrittenPiece(segment, position, settings) is null;
 
@@ -66,11 +76,11 @@ internal static class UnusedSpace
     }
 
     /// <summary>Reads pieces until one has more than zeros.</summary>
-    /// <returns>Null if the rest of the segment is unused.</returns>
+    /// <returns>Null if the zeros are longer than a batch, or reach the segment's end.</returns>
     private static int? FindEndOfWrittenPiece(Segment segment, int start, LogSettings settings)
     {
         var position = start;
-        while (position < segment.Size)
+        while (position < segment.Size && position - start <= GetMaxZerosInBatch(settings))
         {
             var pieceEnd = position + Math.Min(ReadBytes, segment.Size - position);
             if (!HasOnlyZeros(segment, position, pieceEnd))
@@ -78,12 +88,19 @@ internal static class UnusedSpace
                 return pieceEnd;
             }
 
-            var mayBeWithinBatch = pieceEnd - start <= GetMaxZerosInBatch(settings);
-            var nextPosition = mayBeWithinBatch ? pieceEnd : segment.File.FindData(pieceEnd);
-            position = (int)Math.Min(nextPosition ?? segment.Size, segment.Size);
+            position = pieceEnd;
         }
 
         return null;
+    }
+
+    /// <param name="start">A position at which <see cref="FindEndOfWrittenPiece"/> has found only zeros.</param>
+    /// <returns>The next position that may have data; the segment's size if none is known.</returns>
+    private static int SkipLongZeros(Segment segment, int start, LogSettings settings)
+    {
+        var knownZerosEnd = (long)start + GetMaxZerosInBatch(settings);
+        var nextData = segment.File.FindData(knownZerosEnd) ?? segment.Size;
+        return (int)Math.Min(nextData, segment.Size);
     }
 
     private static int GetMaxZerosInBatch(LogSettings settings) => Math.Max(settings.MaxMessageBytes, MinBytes);

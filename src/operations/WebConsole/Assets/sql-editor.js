@@ -224,7 +224,7 @@ export function open(root, page) {
             base = isPart ? text.selectionStart : 0;
             const value = isPart ? text.value.slice(text.selectionStart, text.selectionEnd) : text.value;
             if (value.trim()) remember(value);
-            // The library refuses a stream without bytes.
+            // Blazor refuses a stream without bytes.
             return new TextEncoder().encode(value || ' ');
         },
         write: value => {

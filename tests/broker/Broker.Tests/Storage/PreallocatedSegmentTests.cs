@@ -13,11 +13,13 @@ public sealed class PreallocatedSegmentTests : IDisposable
     private static readonly string FirstSegment = LogFiles.Path(LogFixture.Folder, 0, LogFiles.LogSuffix);
 
     private readonly LogFixture _fixture = new(new LogSettings { Preallocate = true, SegmentBytes = SegmentBytes });
-    private readonly DirectoryInfo _realFolder = Directory.CreateTempSubdirectory("milena-preallocated-");
+    private readonly DirectoryInfo _temporaryFolder = Directory.CreateTempSubdirectory("milena-preallocated-");
 
     private Log Log => _fixture.Log;
 
-    public void Dispose() => _realFolder.Delete(recursive: true);
+    private string RealFolder => Path.Combine(_temporaryFolder.FullName, "orders-0");
+
+    public void Dispose() => _temporaryFolder.Delete(recursive: true);
 
     [Theory]
     [InlineData(1000, 0, false)]
@@ -120,22 +122,27 @@ public sealed class PreallocatedSegmentTests : IDisposable
         var content = _fixture.Disk.Content(FirstSegment);
         var lastPosition = (lostBatches + 1) * batchBytes;
         var lastBatch = content.AsSpan(lastPosition, batchBytes);
-        var folder = _realFolder.CreateSubdirectory("orders-0").FullName;
-        var path = LogFiles.Path(folder, 0, LogFiles.LogSuffix);
-        using (var file = File.OpenHandle(path, FileMode.CreateNew, FileAccess.Write))
-        {
-            RandomAccess.SetLength(file, SegmentBytes);
-            RandomAccess.Write(file, content.AsSpan(0, batchBytes), fileOffset: 0);
-            RandomAccess.Write(file, lastBatch, lastPosition);
-        }
 
-        var environment = new LogEnvironment(PhysicalDisk.Instance, _fixture.Time, _fixture.Random, _fixture);
-        using var log = Log.Open(folder, _fixture.Settings, environment, AfterCrash(recoveryPoint: 0));
+        using var log = RecoverSparseFile(content.AsSpan(0, batchBytes), lastBatch, lastPosition);
 
         Assert.Equal(1, log.LogEndOffset);
         Assert.True(log.Recovery.HasCutLaterBatches);
-        var copy = File.ReadAllBytes(Assert.Single(Directory.GetFiles(folder, $"*{LogFiles.DamagedSuffix}")));
+        var copy = File.ReadAllBytes(Assert.Single(Directory.GetFiles(RealFolder, $"*{LogFiles.DamagedSuffix}")));
         Assert.True(copy.AsSpan().EndsWith(lastBatch));
+    }
+
+    [Fact]
+    public void A_raised_offset_before_a_long_hole_is_noticed()
+    {
+        var batchBytes = AppendBatches(valueBytes: 1_000_000);
+        var content = _fixture.Disk.Content(FirstSegment);
+        var lastPosition = (BatchCount - 1) * batchBytes;
+        RecordBatchHeader.SetBaseOffset(content, 1024);
+
+        using var log = RecoverSparseFile(
+            content.AsSpan(0, batchBytes), content.AsSpan(lastPosition, batchBytes), lastPosition);
+
+        Assert.Equal(0, log.LogEndOffset);
     }
 
     [Fact]
@@ -191,6 +198,22 @@ public sealed class PreallocatedSegmentTests : IDisposable
         _fixture.Disk.SetContent(FirstSegment, content);
         _fixture.Replace(
             Log.Open(LogFixture.Folder, _fixture.Settings, _fixture.Environment, AfterCrash(recoveryPoint)));
+    }
+
+    /// <summary>Opens a log on the real disk. Its segment has a hole between the two batches.</summary>
+    private Log RecoverSparseFile(ReadOnlySpan<byte> firstBatch, ReadOnlySpan<byte> lastBatch, int lastPosition)
+    {
+        Directory.CreateDirectory(RealFolder);
+        var path = LogFiles.Path(RealFolder, 0, LogFiles.LogSuffix);
+        using (var file = File.OpenHandle(path, FileMode.CreateNew, FileAccess.Write))
+        {
+            RandomAccess.SetLength(file, SegmentBytes);
+            RandomAccess.Write(file, firstBatch, fileOffset: 0);
+            RandomAccess.Write(file, lastBatch, lastPosition);
+        }
+
+        var environment = new LogEnvironment(PhysicalDisk.Instance, _fixture.Time, _fixture.Random, _fixture);
+        return Log.Open(RealFolder, _fixture.Settings, environment, AfterCrash(recoveryPoint: 0));
     }
 
     private List<string> FindDamagedFiles() =>
