@@ -70,17 +70,17 @@ internal sealed partial class MockSqlServer : IDisposable
 
     private static byte[] EncodeEnvChange(byte[] body) => EncodeToken(0xE3, body);
 
-    /// <summary>The result of the dialect's query for columns: name, type, and four flags.</summary>
+    /// <summary>The result of the dialect's query for columns: name, type, four flags, and no code page.</summary>
     private static byte[] EncodeColumns()
     {
         // Types: 0xE7 is NVARCHAR and 0x26 is INTN. Tokens: 0x81 is COLMETADATA, 0xD1 is ROW and 0xFF is DONEINPROC.
         byte[] text = [0, 0, 0, 0, 1, 0, 0xE7, 0, 1, .. Collation, 0];
-        byte[] flag = [0, 0, 0, 0, 1, 0, 0x26, 1, 0];
+        byte[] number = [0, 0, 0, 0, 1, 0, 0x26, 1, 0];
         return
         [
-            0x81, 6, 0, .. text, .. text, .. flag, .. flag, .. flag, .. flag,
+            0x81, 7, 0, .. text, .. text, .. number, .. number, .. number, .. number, .. number,
             0xD1, 8, 0, .. Encoding.Unicode.GetBytes("name"), 16, 0, .. Encoding.Unicode.GetBytes("nvarchar"), 1, 1, 1,
-            0, 1, 0, 1, 0,
+            0, 1, 0, 1, 0, 0,
             .. EncodeDone(0xFF, DoneMoreFlag), .. EncodeDone(DoneProcedure),
         ];
     }
