@@ -157,17 +157,20 @@ class PlanTests(unittest.TestCase):
 
 
 class ReportTests(unittest.TestCase):
-    def report_test(self, outcome, message, profile='full', waived='', exit_code=0, planned='A\n', other_jobs=''):
+    def report_test(
+            self, outcome, message, profile='full', waived='', exit_code=0, planned='A\n', other_jobs='', log=''):
         """Returns the exit code and the last line for a run of this test and one that passes."""
         folder = Path(self.enterContext(tempfile.TemporaryDirectory()))
         (folder / 'planned.tsv').write_text(planned)
         (folder / 'jobs.tsv').write_text(f'A\t1\t1\t{exit_code}\n{other_jobs}')
+        (folder / 'A.log').write_text(log)
         (folder / 'A.trx').write_text(f"""<TestRun>
             <UnitTestResult testName="A.B.First" outcome="Passed" duration="00:00:01.5" />
             <UnitTestResult testName="A.B.Second" outcome="{outcome}"><Message>{message}</Message></UnitTestResult>
             </TestRun>""")
         result = run_script(SCRIPTS / 'testrun', 'report', folder, PROFILE=profile, WAIVE=waived)
         self.assertIn(message, result.stdout)
+        self.assertIn(log, result.stdout)
         return result.returncode, result.stdout.splitlines()[-1]
 
     def test_a_missing_peer_fails_unless_it_is_waived_by_its_name(self):
@@ -182,7 +185,8 @@ class ReportTests(unittest.TestCase):
 
     def test_a_failed_test_and_a_crashed_process_each_count_once(self):
         self.assertEqual((1, '1 passed, 1 failed, 0 skipped'), self.report_test('Failed', 'not equal', exit_code=1))
-        self.assertEqual((1, '2 passed, 1 failed, 0 skipped'), self.report_test('Passed', '', exit_code=1))
+        crash = self.report_test('Passed', '', exit_code=1, log='A.B.Third was running')
+        self.assertEqual((1, '2 passed, 1 failed, 0 skipped'), crash)
 
     def test_a_job_fails_if_it_has_not_finished_or_has_no_results(self):
         for other_jobs in ('', 'B\t1\t1\t0\n'):
