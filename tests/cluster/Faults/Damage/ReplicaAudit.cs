@@ -37,8 +37,10 @@ internal sealed class ReplicaAudit(RealCluster cluster, string topic)
             var problems = remaining.Select(partition => (Partition: partition, Text: FindProblem(partition)))
                 .Where(found => found.Text is not null).ToList();
             remaining = problems.ConvertAll(problem => problem.Partition);
-            List<string> texts =
-                [.. problems.Select(problem => $"{problem.Partition}: {problem.Text}"), .. DescribePendingRepairs()];
+            // The metrics of busy nodes take many seconds, and a follower that lags needs several attempts.
+            List<string> texts = problems.Count > 0
+                ? [.. problems.Select(problem => $"{problem.Partition}: {problem.Text}")]
+                : [.. DescribePendingRepairs()];
             if (texts.Count == 0 || clock.Elapsed > RepairTimeout)
             {
                 return texts;
@@ -67,7 +69,8 @@ internal sealed class ReplicaAudit(RealCluster cluster, string topic)
             {
                 if (FindFirstMissingOffset(partition, earlier.Content, later.Content) is { } offset)
                 {
-                    return $"node {later.Id} lacks offset {offset} of node {earlier.Id}";
+                    var end = later.Content.EndOffset;
+                    return $"node {later.Id}, whose log ends at {end}, lacks offset {offset} of node {earlier.Id}";
                 }
             }
 
