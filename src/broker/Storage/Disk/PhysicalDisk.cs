@@ -241,7 +241,16 @@ public sealed class PhysicalDisk : IDisk
 
             // The call moves the descriptor's position, which no read or write uses.
             var start = LibC.Seek(handle, (nint)position, LibC.SeekData);
-            return start < 0 ? null : start;
+            if (start >= 0)
+            {
+                return start;
+            }
+
+            var error = Marshal.GetLastPInvokeError();
+            return error is LibC.NoDataFollows or LibC.InvalidArgument
+                ? null
+                : throw new IOException(
+                    $"The search for data behind a hole failed: {Marshal.GetPInvokeErrorMessage(error)}", error);
         }
 
         public FileStamp? ReadStamp() =>
@@ -279,6 +288,8 @@ internal static partial class LibC
 {
     public const int DontNeed = 4; // POSIX_FADV_DONTNEED
     public const int SeekData = 3; // SEEK_DATA
+    public const int NoDataFollows = 6; // ENXIO
+    public const int InvalidArgument = 22; // EINVAL
 
     public const int LockOpenFile = 37; // F_OFD_SETLK
     public const short WriteLock = 1; // F_WRLCK
@@ -300,7 +311,7 @@ internal static partial class LibC
     [LibraryImport("libc", EntryPoint = "posix_fadvise")]
     public static partial int Advise(SafeFileHandle descriptor, nint offset, nint length, int advice);
 
-    [LibraryImport("libc", EntryPoint = "lseek")]
+    [LibraryImport("libc", EntryPoint = "lseek", SetLastError = true)]
     public static partial nint Seek(SafeFileHandle descriptor, nint offset, int whence);
 
     /// <summary>If the first two arguments are 0, Linux applies the priority to the calling thread only.</summary>
