@@ -28,6 +28,7 @@ public sealed class QuorumLog : IDisposable
     private readonly LogEnvironment _environment;
     private readonly QuorumCheckpointFile _checkpointFile;
     private readonly LogExtent? _extentBeforeLoss;
+    private readonly Lock _checkpointLock = new();
     private QuorumCheckpoint? _checkpoint;
     private Snapshot? _restoredSnapshot;
 
@@ -174,28 +175,35 @@ public sealed class QuorumLog : IDisposable
         _checkpoint = checkpoint;
     }
 
-    /// <summary>Durably stores the election state. Must not run concurrently with <see cref="WriteExtent"/>.</summary>
+    /// <summary>Durably stores the election state. May run concurrently with <see cref="WriteExtent"/>.</summary>
     public void WriteElectionState(ElectionState state) => WriteReportingDiskErrors(() =>
     {
         // Write the checkpoint first. Then quorum-state can be newer than the checkpoint only if an older broker
         // version, which writes no checkpoints, has run.
-        if (_checkpoint is { } checkpoint
-            && (checkpoint.Election.Epoch != state.Epoch || checkpoint.Election.Voted != state.Voted))
+        lock (_checkpointLock)
         {
-            WriteCheckpoint(checkpoint with { Election = state });
+            if (_checkpoint is { } checkpoint
+                && (checkpoint.Election.Epoch != state.Epoch || checkpoint.Election.Voted != state.Voted))
+            {
+                WriteCheckpoint(checkpoint with { Election = state });
+            }
         }
 
         _stateFile.Write(state);
     });
 
     /// <summary>
-    /// Durably stores the log's extent after a <see cref="Flush"/>. Call it before the records are acknowledged.
+    /// Durably stores the log's extent. Call it between a <see cref="Flush"/> and the records' acknowledgement, and
+    /// before flushed records are removed.
     /// </summary>
     public void WriteExtent(LogExtent extent) => WriteReportingDiskErrors(() =>
     {
-        if (_checkpoint is { } checkpoint && !ReferenceEquals(checkpoint.Log, extent))
+        lock (_checkpointLock)
         {
-            WriteCheckpoint(checkpoint with { Log = extent });
+            if (_checkpoint is { } checkpoint && !ReferenceEquals(checkpoint.Log, extent))
+            {
+                WriteCheckpoint(checkpoint with { Log = extent });
+            }
         }
     });
 

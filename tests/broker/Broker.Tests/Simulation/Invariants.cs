@@ -161,6 +161,21 @@ internal sealed class CommittedIsDurableOnAMajority : Invariant
     }
 }
 
+/// <summary>A voter with lost records is no candidate, so a false alarm can prevent an election.</summary>
+internal sealed class OnlyDamagedNodesLoseRecords : Invariant
+{
+    public override void Check(SimulatedCluster cluster)
+    {
+        foreach (var node in cluster.Nodes)
+        {
+            var lost = node.Disk.FindLostExtent();
+            Require(
+                lost is null || node.WasDamaged,
+                $"{node} has an intact disk, but a restart would report records up to {lost?.End} as lost");
+        }
+    }
+}
+
 internal sealed class LogsMatchBelowHighWatermark : Invariant
 {
     private readonly Dictionary<(int Node, int Incarnation), (int Generation, int Count)> _compared = [];

@@ -35,6 +35,7 @@ internal sealed class SimulatedCluster
             new MonotonicHighWatermark(),
             new CommittedDataSurvives(),
             new CommittedIsDurableOnAMajority(),
+            new OnlyDamagedNodesLoseRecords(),
             new LogsMatchBelowHighWatermark(),
             new AcknowledgedAppendsSurvive(),
             new SnapshotsHoldWhatWasDecided(),

@@ -103,6 +103,19 @@ internal sealed class SimulatedDisk
         DeleteOlderThan(snapshot.Id);
     }
 
+    /// <summary>The checkpointed extent, if neither the log nor the newest snapshot reaches it.</summary>
+    public LogExtent? FindLostExtent()
+    {
+        if (Extent is not { End.EndOffset: > 0 } extent)
+        {
+            return null;
+        }
+
+        var isInLog = Log is [.., var last] && extent.IsCoveredBy(last.Epoch, last.EndOffset);
+        var isInSnapshot = NewestSnapshot is { } newest && extent.IsCoveredBy(newest.Id.Epoch, newest.Id.EndOffset);
+        return isInLog || isInSnapshot ? null : extent;
+    }
+
     /// <summary>Simulates startup recovery: resets the log to the newest snapshot if the two disagree.</summary>
     public void Restore()
     {

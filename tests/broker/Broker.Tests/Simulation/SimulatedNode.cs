@@ -65,9 +65,10 @@ internal sealed class SimulatedNode
         _electionToWrite = null;
         _partialSnapshot = null;
         _nextTickMs = long.MaxValue;
+        var lost = Disk.FindLostExtent();
         Disk.Restore();
         var outline = BuildLogOutline();
-        outline.Require(Disk.Extent);
+        outline.Require(lost);
         Disk.Extent = outline.ExtentOf(Identity.Key);
         ReplaceImage(Disk.NewestSnapshot);
         Machine = new QuorumMachine(
@@ -194,6 +195,7 @@ internal sealed class SimulatedNode
             case QuorumOutput.ReplaceLog replace:
                 _cluster.Trace($"{this} goes on from the snapshot up to {replace.Snapshot.EndOffset}");
                 SnapshotsInstalled++;
+                WriteExtentBeforeTruncation();
                 Disk.ResetTo(Disk.Find(replace.Snapshot)!);
                 ReplaceImage(Disk.NewestSnapshot);
                 break;
@@ -202,6 +204,7 @@ internal sealed class SimulatedNode
                 break;
             case QuorumOutput.Truncate truncate:
                 _cluster.Trace($"{this} truncates to {truncate.Offset}");
+                WriteExtentBeforeTruncation();
                 Disk.Truncate(truncate.Offset);
                 break;
             case QuorumOutput.WriteElectionState write:
@@ -219,6 +222,8 @@ internal sealed class SimulatedNode
                 break;
         }
     }
+
+    private void WriteExtentBeforeTruncation() => Disk.Extent = Machine!.Log.ExtentOf(Identity.Key);
 
     private LogOutline BuildLogOutline()
     {
@@ -288,7 +293,11 @@ internal sealed class SimulatedNode
         {
             _isSyncing = false;
             Disk.Synced(diskGeneration, count);
-            Disk.Extent = extent;
+            if (diskGeneration == Disk.Generation)
+            {
+                Disk.Extent = extent;
+            }
+
             Apply(machine => machine.Flushed(generation, end, _cluster.Clock.NowMs));
         });
     }

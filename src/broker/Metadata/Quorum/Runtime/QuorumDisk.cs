@@ -4,7 +4,7 @@ using Milena.Storage;
 namespace Milena.Metadata.Quorum;
 
 /// <summary>
-/// The only thread that waits for the disk: it writes the election state, flushes the log, and reports each completion.
+/// The thread that waits for the disk: it writes the election state, flushes the log, and reports each completion.
 /// </summary>
 /// <remarks>
 /// Requests that arrive during a write are merged. A write that fails for a temporary shortage of resources is retried,
@@ -22,10 +22,12 @@ internal sealed class QuorumDisk(
     private static readonly TimeSpan RetryDelay = TimeSpan.FromMilliseconds(100);
 
     private readonly Lock _lock = new();
+    private readonly Lock _extentLock = new();
     private (long Version, ElectionState State)? _pendingElection;
     private (int Generation, long EndOffset)? _pendingFlush;
     private (int Generation, long EndOffset)? _activeFlush;
     private LogExtent? _extent;
+    private int _storedGeneration;
     private volatile bool _stopping;
     private volatile IWorkThread? _thread;
 
@@ -62,6 +64,21 @@ internal sealed class QuorumDisk(
         }
 
         _thread?.Enqueue(WritePending);
+    }
+
+    /// <summary>Stores the extent of a generation of the log.</summary>
+    /// <remarks>Unlike the other methods, it blocks the caller's thread, and throws during a shortage.</remarks>
+    public void WriteExtent(int generation, LogExtent extent)
+    {
+        lock (_extentLock)
+        {
+            // A flush that began before a truncation may end after it.
+            if (generation >= _storedGeneration)
+            {
+                log.WriteExtent(extent);
+                _storedGeneration = generation;
+            }
+        }
     }
 
     /// <summary>Stops after the current operation. Pending requests are dropped.</summary>
@@ -132,7 +149,7 @@ internal sealed class QuorumDisk(
         if (_activeFlush is { } target)
         {
             RetryDuringShortage(log.Flush);
-            RetryDuringShortage(() => log.WriteExtent(extent!));
+            RetryDuringShortage(() => WriteExtent(target.Generation, extent!));
             lock (_lock)
             {
                 _activeFlush = null;

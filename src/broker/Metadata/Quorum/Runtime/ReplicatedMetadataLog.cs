@@ -22,7 +22,7 @@ public sealed record QuorumConfiguration(
 /// The metadata log of a quorum of any size: drives a <see cref="QuorumMachine"/> with a real disk, clock and network.
 /// </summary>
 /// <remarks>
-/// A lock guards the machine and the log, and nothing blocks under it: appends go to the page cache,
+/// A lock guards the machine and the log, and only a truncation blocks under it: appends go to the page cache,
 /// <see cref="QuorumDisk"/>'s thread waits for the disk, <see cref="CommittedFeed"/>'s thread calls the listener, and
 /// requests run as tasks. Each reports back when it is done. An actor's handler may therefore append. After a disk
 /// error or a corrupt log the replica stops and serves no requests; its process must open it again.
@@ -572,6 +572,7 @@ public sealed class ReplicatedMetadataLog : IMetadataLog
                 break;
             case QuorumOutput.Truncate truncate:
                 QuorumEvents.Truncated(_environment.Logger, _configuration.Self.Key, truncate.Offset, _machine.Epoch);
+                WriteExtentBeforeTruncation();
                 _log.TruncateTo(truncate.Offset);
                 break;
             case QuorumOutput.BeginSnapshot begin:
@@ -595,6 +596,7 @@ public sealed class ReplicatedMetadataLog : IMetadataLog
                 QuorumEvents.GoesOnFromSnapshot(
                     _environment.Logger, _configuration.Self.Key, replace.Snapshot.FileName, _machine.Epoch);
                 _feed!.EnqueueSnapshot(_frozenSnapshot!);
+                WriteExtentBeforeTruncation();
                 _log.ResetTo(replace.Snapshot);
                 break;
             case QuorumOutput.WriteElectionState write:
@@ -617,6 +619,14 @@ public sealed class ReplicatedMetadataLog : IMetadataLog
                 break;
         }
     }
+
+    /// <summary>Stores the extent that the machine's outline already has, and waits for the disk.</summary>
+    /// <remarks>
+    /// With the old extent, a restart would take the removed records for lost. The replica would then be no candidate,
+    /// and refuse its vote to a voter that lacks them.
+    /// </remarks>
+    private void WriteExtentBeforeTruncation() =>
+        _disk.WriteExtent(_machine.Log.Generation, _machine.Log.ExtentOf(_configuration.Self.Key));
 
     /// <summary>
     /// Validates a fetched snapshot, then makes it durable. Runs on its own thread, because it waits for the disk.
