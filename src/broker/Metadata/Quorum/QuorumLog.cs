@@ -193,8 +193,8 @@ public sealed class QuorumLog : IDisposable
     });
 
     /// <summary>
-    /// Durably stores the log's extent. Call it between a <see cref="Flush"/> and the records' acknowledgement, and
-    /// before flushed records are removed.
+    /// Durably stores the log's extent. Call it between a <see cref="Flush"/> and the records' acknowledgement.
+    /// Before a truncation or a reset, call it with the extent that will remain.
     /// </summary>
     public void WriteExtent(LogExtent extent) => WriteReportingDiskErrors(() =>
     {

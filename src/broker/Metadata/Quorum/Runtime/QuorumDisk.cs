@@ -8,7 +8,7 @@ namespace Milena.Metadata.Quorum;
 /// </summary>
 /// <remarks>
 /// Requests that arrive during a write are merged. A write that fails for a temporary shortage of resources is retried,
-/// so it only appears slow. After any other failure nothing more is written.
+/// so it only appears slow. After any other failure the thread writes nothing more.
 /// </remarks>
 internal sealed class QuorumDisk(
     QuorumLog log, Action<long> electionWritten, Action<int, long> flushed, Action<Exception> failed)
@@ -66,7 +66,7 @@ internal sealed class QuorumDisk(
         _thread?.Enqueue(WritePending);
     }
 
-    /// <summary>Stores the extent of a generation of the log.</summary>
+    /// <summary>Stores the extent of a generation of the log, unless a later generation's is stored.</summary>
     /// <remarks>Unlike the other methods, it blocks the caller's thread, and throws during a shortage.</remarks>
     public void WriteExtent(int generation, LogExtent extent)
     {

@@ -22,7 +22,7 @@ public sealed record QuorumConfiguration(
 /// The metadata log of a quorum of any size: drives a <see cref="QuorumMachine"/> with a real disk, clock and network.
 /// </summary>
 /// <remarks>
-/// A lock guards the machine and the log, and only a truncation blocks under it: appends go to the page cache,
+/// A lock guards the machine and the log, and no append blocks under it: appends go to the page cache,
 /// <see cref="QuorumDisk"/>'s thread waits for the disk, <see cref="CommittedFeed"/>'s thread calls the listener, and
 /// requests run as tasks. Each reports back when it is done. An actor's handler may therefore append. After a disk
 /// error or a corrupt log the replica stops and serves no requests; its process must open it again.
@@ -620,7 +620,7 @@ public sealed class ReplicatedMetadataLog : IMetadataLog
         }
     }
 
-    /// <summary>Stores the extent that the machine's outline already has, and waits for the disk.</summary>
+    /// <summary>Stores the extent that the log will have after the truncation, and waits for the disk.</summary>
     /// <remarks>
     /// With the old extent, a restart would take the removed records for lost. The replica would then be no candidate,
     /// and refuse its vote to a voter that lacks them.
