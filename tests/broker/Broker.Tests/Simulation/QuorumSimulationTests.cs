@@ -101,15 +101,21 @@ public sealed class QuorumSimulationTests(ITestOutputHelper output)
             Cluster.Run(FaultsEndMs);
             faults.Stop();
             var before = Cluster.Acknowledged.Count;
-            if (!Cluster.Run(FaultsEndMs + HealWithinMs, () => Cluster.Acknowledged.Count > before))
+            var limitMs = HealWithinMs + GetElectionDelayMs();
+            if (!Cluster.Run(FaultsEndMs + limitMs, () => Cluster.Acknowledged.Count > before))
             {
                 throw new InvariantViolation(
-                    "Liveness", $"nothing was decided within {HealWithinMs} ms of the end of all faults");
+                    "Liveness", $"nothing was decided within {limitMs} ms of the end of all faults");
             }
 
             Cluster.Run(Cluster.Clock.NowMs + HealWithinMs);
             CheckAllNodesCaughtUp();
         }
+
+        /// <summary>
+        /// After slow times, a voter extends both a pre-vote that finds no majority and its wait before the next one.
+        /// </summary>
+        private int GetElectionDelayMs() => 2 * Cluster.Nodes.Max(node => node.Machine!.TimeoutExtensionMs);
 
         private void CheckAllNodesCaughtUp()
         {
