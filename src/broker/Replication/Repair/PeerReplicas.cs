@@ -126,7 +126,7 @@ internal sealed class PeerReplicas(
                 }
             }
 
-            if (link.Failure is { } failure && time.GetElapsedTime(failure.At) < FailureLifetime)
+            if (link.Failure is { } failure && IsFailureCurrent(failure))
             {
                 return [.. requests.Select(_ => failure.Response)];
             }
@@ -167,7 +167,7 @@ internal sealed class PeerReplicas(
         {
             var isAbsent = IsBrokerAbsent(broker, e);
             var failureResponse = new PeerResponse(Log: null, isAbsent, IsStarting: !isAbsent);
-            link.Failure = (time.GetTimestamp(), failureResponse);
+            link.Failure = new Failure(broker, time.GetTimestamp(), failureResponse);
             await link.CloseAsync().ConfigureAwait(false);
             return [.. requests.Select(_ => failureResponse)];
         }
@@ -189,12 +189,25 @@ internal sealed class PeerReplicas(
         }
 
         // A connection takes seconds to fail, in which the broker may have registered or been unfenced.
-        if (metadata.BrokerOf(broker.Id) is not { } current)
+        return !HasRegistrationChanged(broker);
+    }
+
+    /// <summary>
+    /// A failure says nothing of a broker that has returned since. Its return can cause an election at once, and the
+    /// new leader must not leave out its records.
+    /// </summary>
+    private bool IsFailureCurrent(Failure failure) =>
+        time.GetElapsedTime(failure.At) < FailureLifetime && !HasRegistrationChanged(failure.Broker);
+
+    /// <summary>Whether the broker has registered again, or was fenced or unfenced.</summary>
+    private bool HasRegistrationChanged(BrokerRegistration earlier)
+    {
+        if (metadata.BrokerOf(earlier.Id) is not { } current)
         {
-            return true;
+            return false;
         }
 
-        return current.Fenced && current.Epoch == broker.Epoch;
+        return current.Epoch != earlier.Epoch || current.Fenced != earlier.Fenced;
     }
 
     private PeerResponse ToPeerResponse(
@@ -221,6 +234,9 @@ internal sealed class PeerReplicas(
 
     private sealed record Batch(List<ReadReplicaRequest> Requests, Task<PeerResponse[]> Responses);
 
+    /// <param name="Broker">The broker's registration before the failed request was sent.</param>
+    private sealed record Failure(BrokerRegistration Broker, long At, PeerResponse Response);
+
     /// <summary>
     /// The connection to one broker and its last failure. Only the holder of <see cref="SendLock"/> uses them.
     /// </summary>
@@ -239,7 +255,7 @@ internal sealed class PeerReplicas(
 
         public ILeaderConnection? Connection { get; set; }
 
-        public (long At, PeerResponse Response)? Failure { get; set; }
+        public Failure? Failure { get; set; }
 
         public async ValueTask CloseAsync()
         {

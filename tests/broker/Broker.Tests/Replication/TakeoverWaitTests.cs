@@ -1,5 +1,6 @@
 using System.Net;
 using System.Net.Sockets;
+using Microsoft.Extensions.Time.Testing;
 using Milena.Metadata.Image;
 using Milena.Model;
 using Milena.Network;
@@ -40,6 +41,35 @@ public sealed class TakeoverWaitTests
             },
         };
         await AssertRecordSurvivesAsync(cluster, peer);
+    }
+
+    /// <remarks>With eligible leaders, broker 1 is elected only when the other brokers have registered.</remarks>
+    [Fact]
+    public async Task An_acknowledged_record_survives_on_brokers_that_were_absent_just_before_the_election()
+    {
+        await using var cluster = new TestCluster(seed: 1, keepsEligibleLeaders: true);
+        Array.ForEach(TestCluster.Ids, id => cluster.StartNode(id));
+        cluster.Controller.CreateTopic(Orders.Topic, 1, TestCluster.Ids);
+        await LoseRecordOnFirstBrokerAsync(cluster);
+        // The clock stands still, so that no cached failure expires.
+        cluster.Clocks[1] = new FakeTimeProvider();
+        var first = cluster.StartNode(1);
+        await cluster.WhenAsync("broker 1 has its replica", () => first.Find(Orders) is not null);
+        foreach (var peer in (int[])[2, 3])
+        {
+            // The repair of any other partition sends such a request.
+            var response = await first.Host.Repairs.Peers.ReadAsync(
+                peer, first.Find(Orders)!.Id, leaderEpoch: -1, offset: -1, first.Host.Repairs.Stopping);
+            Assert.True(response.IsAbsent);
+        }
+
+        Assert.Equal(PartitionRegistration.NoLeader, cluster.Controller.Find(Orders).Leader);
+        cluster.Controller.Hold(1, isHeld: true);
+        cluster.StartNode(2);
+        cluster.StartNode(3);
+        cluster.Controller.Hold(1, isHeld: false);
+        await cluster.WhenAsync("broker 1 leads", () => IsFirstBrokerLeader(cluster));
+        Assert.Equal(1, first.Find(Orders)!.Log.LogEndOffset);
     }
 
     [Fact]
@@ -95,6 +125,15 @@ public sealed class TakeoverWaitTests
 
     private static async Task ElectEmptyAsync(TestCluster cluster, StartingBroker peer)
     {
+        await LoseRecordOnFirstBrokerAsync(cluster);
+        cluster.Network.Join(2, peer);
+        cluster.Clocks[1] = peer;
+        cluster.StartNode(1);
+    }
+
+    /// <summary>Stops all brokers, broker 1 last. Its files keep no trace of the acknowledged record.</summary>
+    private static async Task LoseRecordOnFirstBrokerAsync(TestCluster cluster)
+    {
         await cluster.AppendAsync(Orders, Batches.Plain(1));
         await cluster.WaitUntilInSyncAsync(Orders);
         var folder = cluster.Nodes[1].Find(Orders)!.Log.Folder;
@@ -112,9 +151,6 @@ public sealed class TakeoverWaitTests
         disk.DeleteFolder(folder);
         disk.DeleteFile(Path.Combine(TestNode.PathOf(1), OffsetCheckpoint.HighWatermarks));
         disk.DeleteFile(Path.Combine(TestNode.PathOf(1), OffsetCheckpoint.RecoveryPoints));
-        cluster.Network.Join(2, peer);
-        cluster.Clocks[1] = peer;
-        cluster.StartNode(1);
     }
 
     /// <summary>A fake peer that is also the caller's clock. The first three requests advance it by one step.</summary>
