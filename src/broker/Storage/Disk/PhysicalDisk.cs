@@ -247,10 +247,13 @@ public sealed class PhysicalDisk : IDisk
             }
 
             var error = Marshal.GetLastPInvokeError();
-            return error is LibC.NoDataFollows or LibC.InvalidArgument
-                ? null
-                : throw new IOException(
-                    $"The search for data behind a hole failed: {Marshal.GetPInvokeErrorMessage(error)}", error);
+            if (error is LibC.NoDataFollows or LibC.InvalidArgument)
+            {
+                return null;
+            }
+
+            throw new IOException(
+                $"The search for data behind a hole failed: {Marshal.GetPInvokeErrorMessage(error)}", error);
         }
 
         public FileStamp? ReadStamp() =>
