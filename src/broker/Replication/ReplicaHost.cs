@@ -71,7 +71,8 @@ public sealed class ReplicaHost : IDisposable
             Metadata, Directory, Logs, directories, DiskSpace, Assignments, Settings, time, logger);
         _moveRequests = new MoveRequests(Metadata, Directory, directories, _cordons, Lost, Moves);
         Compaction = new LogCompaction(directories, metadata, configs, GetSlowestFollowerOffset, time, logger);
-        var peers = new PeerReplicas(Metadata, Settings, connector, time);
+        // A lambda, because the property is initialized after the constructor has run.
+        var peers = new PeerReplicas(Metadata, Settings, connector, broker => IsNodeReachable(broker), time);
         Repairs = new ReplicaRepairs(repair ?? RepairSettings.Default, Metadata, Directory, Logs, peers, time, logger);
         KeyIndexes = new KeyIndexMaintenance(directories.Threads, time, logger);
         Lease = new LeaderLease(Metadata, Contact, Settings.Timeouts, time);
@@ -97,6 +98,11 @@ public sealed class ReplicaHost : IDisposable
     }
 
     public int BrokerId => Metadata.BrokerId;
+
+    /// <summary>
+    /// Whether a broker's node sends heartbeats as a member of the Akka cluster. It does so while it loads its logs.
+    /// </summary>
+    public Func<BrokerRegistration, bool> IsNodeReachable { get; init; } = _ => false;
 
     /// <summary>The running replicas.</summary>
     public ReplicaDirectory Directory { get; } = new();

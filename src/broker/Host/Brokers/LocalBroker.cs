@@ -1,4 +1,5 @@
 using Akka.Actor;
+using Akka.Cluster;
 using Microsoft.Extensions.Logging;
 using Milena.Broker;
 using Milena.Broker.Groups;
@@ -11,6 +12,7 @@ using Milena.Host.Child;
 using Milena.Host.Configuration;
 using Milena.Host.Health;
 using Milena.Host.Ldap;
+using Milena.Host.Membership;
 using Milena.Host.Metrics;
 using Milena.Host.Modules;
 using Milena.Host.Services;
@@ -84,7 +86,10 @@ public sealed class LocalBroker : IClusterAccess, IOwnBroker
             logs.CreateLogger("Milena.Replication"),
             recordTime,
             configuration.Tier?.Open(),
-            configuration.Repair);
+            configuration.Repair)
+        {
+            IsNodeReachable = broker => new Presence(Cluster.Get(System)).IsReachable(broker),
+        };
         _requests = new BrokerRequests(Replicas, _leaderConnector);
         _lifecycle = new BrokerLifecycle(
             NodeId,

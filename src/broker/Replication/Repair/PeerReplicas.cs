@@ -42,15 +42,24 @@ internal sealed record PeerLog(
 /// <param name="IsStarting">
 /// True if the broker runs, but does not serve the replica yet. A frozen or cut-off one looks the same.
 /// </param>
-internal readonly record struct PeerResponse(PeerLog? Log, bool IsAbsent = false, bool IsStarting = false);
+internal readonly record struct PeerResponse(PeerLog? Log, bool IsAbsent = false, bool IsStarting = false)
+{
+    /// <summary>The broker's registration before a failed request was sent; null if it had none.</summary>
+    public BrokerRegistration? Broker { get; init; }
+}
 
 /// <summary>
 /// Reads the replicas of other brokers (ReadReplica), over one connection for each broker that stays open while
 /// requests wait.
 /// </summary>
 /// <remarks>Thread-safe.</remarks>
+/// <param name="isNodeReachable">See <see cref="ReplicaHost.IsNodeReachable"/>.</param>
 internal sealed class PeerReplicas(
-    ReplicaMetadata metadata, ReplicationSettings settings, ILeaderConnector connector, TimeProvider time)
+    ReplicaMetadata metadata,
+    ReplicationSettings settings,
+    ILeaderConnector connector,
+    Func<BrokerRegistration, bool> isNodeReachable,
+    TimeProvider time)
 {
     private const int MaxBytes = 4 << 20;
 
@@ -60,7 +69,7 @@ internal sealed class PeerReplicas(
     private const int MaxPipelined = 200;
 
     /// <summary>
-    /// How long a broker's failure is cached, so that the other partitions do not each wait for a timeout.
+    /// The longest time that a broker's failure is cached, so that the other partitions do not each wait for a timeout.
     /// </summary>
     private static readonly TimeSpan FailureLifetime = TimeSpan.FromMilliseconds(500);
 
@@ -110,6 +119,9 @@ internal sealed class PeerReplicas(
         var responses = await batch.Responses.ConfigureAwait(false);
         return responses[index];
     }
+
+    /// <summary>Whether a broker was absent at the time of the response, and may be back by now.</summary>
+    public bool MayHaveReturned(PeerResponse response) => response.IsAbsent && HasRegistrationChanged(response.Broker);
 
     private async Task<PeerResponse[]> SendWhenLinkIsFreeAsync(
         int brokerId, Link link, List<ReadReplicaRequest> requests, CancellationToken cancellationToken)
@@ -166,8 +178,8 @@ internal sealed class PeerReplicas(
         catch (Exception e) when (e is IOException or TimeoutException or InvalidDataException)
         {
             var isAbsent = IsBrokerAbsent(broker, e);
-            var failureResponse = new PeerResponse(Log: null, isAbsent, IsStarting: !isAbsent);
-            link.Failure = new Failure(broker, time.GetTimestamp(), failureResponse);
+            var failureResponse = new PeerResponse(Log: null, isAbsent, IsStarting: !isAbsent) { Broker = broker };
+            link.Failure = new Failure(time.GetTimestamp(), failureResponse);
             await link.CloseAsync().ConfigureAwait(false);
             return [.. requests.Select(_ => failureResponse)];
         }
@@ -181,9 +193,14 @@ internal sealed class PeerReplicas(
             return true;
         }
 
-        // Only a fenced broker that cannot be reached is absent. A fenced broker that accepts the connection and then
-        // times out is starting. An unfenced broker may be unreachable only because clients filled its listen backlog.
-        if (error is not IOException || !broker.Fenced)
+        // A broker that accepts the connection and then times out is starting.
+        if (error is not IOException)
+        {
+            return false;
+        }
+
+        // Clients can fill a running broker's listen backlog, above all while it loads its logs and accepts nothing.
+        if (!broker.Fenced || isNodeReachable(broker))
         {
             return false;
         }
@@ -193,16 +210,19 @@ internal sealed class PeerReplicas(
     }
 
     /// <summary>
-    /// A failure says nothing of a broker that has returned since. Its return can cause an election at once, and the
-    /// new leader must not leave out its records.
+    /// A cached failure expires when the broker's registration changes. A registration can cause an election at once,
+    /// and the new leader must read that broker's replica.
     /// </summary>
     private bool IsFailureCurrent(Failure failure) =>
-        time.GetElapsedTime(failure.At) < FailureLifetime && !HasRegistrationChanged(failure.Broker);
+        time.GetElapsedTime(failure.At) < FailureLifetime && !HasRegistrationChanged(failure.Response.Broker);
 
-    /// <summary>Whether the broker has registered again, or was fenced or unfenced.</summary>
-    private bool HasRegistrationChanged(BrokerRegistration earlier)
+    /// <summary>
+    /// Whether the broker has registered again, or was fenced or unfenced. False if it was not registered, or no longer
+    /// is.
+    /// </summary>
+    private bool HasRegistrationChanged(BrokerRegistration? earlier)
     {
-        if (metadata.BrokerOf(earlier.Id) is not { } current)
+        if (earlier is null || metadata.BrokerOf(earlier.Id) is not { } current)
         {
             return false;
         }
@@ -220,8 +240,8 @@ internal sealed class PeerReplicas(
             var isStarting = !isOffline
                 && response.ErrorCode is ErrorCode.NotLeaderOrFollower or ErrorCode.UnknownLeaderEpoch
                     or ErrorCode.UnknownTopicOrPartition;
-            return new PeerResponse(
-                Log: null, IsAbsent: isOffline || response.ErrorCode == ErrorCode.KafkaStorageError, isStarting);
+            var isAbsent = isOffline || response.ErrorCode == ErrorCode.KafkaStorageError;
+            return new PeerResponse(Log: null, isAbsent, isStarting) { Broker = broker };
         }
 
         var epochs = response.Epochs.ConvertAll(start => new EpochStart(start.Epoch, start.StartOffset));
@@ -234,8 +254,7 @@ internal sealed class PeerReplicas(
 
     private sealed record Batch(List<ReadReplicaRequest> Requests, Task<PeerResponse[]> Responses);
 
-    /// <param name="Broker">The broker's registration before the failed request was sent.</param>
-    private sealed record Failure(BrokerRegistration Broker, long At, PeerResponse Response);
+    private sealed record Failure(long At, PeerResponse Response);
 
     /// <summary>
     /// The connection to one broker and its last failure. Only the holder of <see cref="SendLock"/> uses them.

@@ -117,6 +117,12 @@ internal sealed class RepairAttempt(
             return false;
         }
 
+        // A slow peer or a long copy leaves an absent peer time to return.
+        if (!stopsWaitingForPeers && responses.Any(repairs.Peers.MayHaveReturned))
+        {
+            return false;
+        }
+
         return await TrySkipLostOffsetsAsync(responses, takeoverOptions).ConfigureAwait(false);
     }
 

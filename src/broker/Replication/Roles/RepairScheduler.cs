@@ -47,6 +47,7 @@ internal sealed class RepairScheduler(
     private const int MaxAttemptsOutOfSync = 5;
 
     private Assign? _takeover;
+    private int? _attemptedEpoch;
     private long _takeoverSinceMs;
     private long _waitingSinceMs;
     private bool _isRepairing;
@@ -106,13 +107,6 @@ internal sealed class RepairScheduler(
 
     public void BeginTakeover(Assign assign)
     {
-        if (assign.Registration.LeaderEpoch != role.Epoch)
-        {
-            _takeoverSinceMs = host.NowMs;
-            _waitingSinceMs = _takeoverSinceMs;
-            _failedAttempts = 0;
-        }
-
         _takeover = assign;
         role.BecomePendingLeader(assign.Registration.LeaderEpoch);
     }
@@ -138,6 +132,11 @@ internal sealed class RepairScheduler(
         if (host.Metadata.RegistrationOf(replica.Id) is not { } registration)
         {
             return;
+        }
+
+        if (PendingTakeover is { } pending && pending.Registration.LeaderEpoch != _attemptedEpoch)
+        {
+            StartWaitingForPeers(pending.Registration.LeaderEpoch);
         }
 
         _isRepairing = true;
@@ -172,6 +171,7 @@ internal sealed class RepairScheduler(
         if (PendingTakeover is { } assign && ended.MayLeadInEpoch == assign.Registration.LeaderEpoch)
         {
             replica.Log.MarkComplete();
+            _attemptedEpoch = null;
             _failedAttempts = 0;
             return assign;
         }
@@ -260,6 +260,18 @@ internal sealed class RepairScheduler(
         var reason = $"after a crash, the log was cut at {recovery.CutReason}, and files named *.log.damaged in "
             + $"{log.Folder} may hold the batches that followed{ReplicaRepairs.DescribeOpenTransactions(log)}";
         host.Repairs.OnTailLost(replica, offset, reason);
+    }
+
+    /// <summary>
+    /// The wait starts with a takeover's first attempt, not with the election. An earlier repair can delay that attempt
+    /// for longer than the whole wait.
+    /// </summary>
+    private void StartWaitingForPeers(int leaderEpoch)
+    {
+        _attemptedEpoch = leaderEpoch;
+        _takeoverSinceMs = host.NowMs;
+        _waitingSinceMs = _takeoverSinceMs;
+        _failedAttempts = 0;
     }
 
     private void ExtendWaitForStartingPeer()

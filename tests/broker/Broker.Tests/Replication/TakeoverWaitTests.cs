@@ -43,13 +43,23 @@ public sealed class TakeoverWaitTests
         await AssertRecordSurvivesAsync(cluster, peer);
     }
 
-    /// <remarks>With eligible leaders, broker 1 is elected only when the other brokers have registered.</remarks>
+    [Fact]
+    public async Task An_acknowledged_record_survives_on_a_broker_whose_backlog_is_full_while_it_loads_its_logs()
+    {
+        await using var cluster = TestCluster.Start();
+        cluster.Network.SendsHeartbeats = node => node == 2;
+        var peer = new StartingBroker(TimeSpan.FromMinutes(1), responds: false)
+        {
+            Failure = () => new IOException("The connection timed out."),
+        };
+        await AssertRecordSurvivesAsync(cluster, peer);
+    }
+
+    /// <remarks>With eligible leaders, broker 1 is elected only when broker 2 has registered.</remarks>
     [Fact]
     public async Task An_acknowledged_record_survives_on_brokers_that_were_absent_just_before_the_election()
     {
-        await using var cluster = new TestCluster(seed: 1, keepsEligibleLeaders: true);
-        Array.ForEach(TestCluster.Ids, id => cluster.StartNode(id));
-        cluster.Controller.CreateTopic(Orders.Topic, 1, TestCluster.Ids);
+        await using var cluster = TestCluster.Start(keepsEligibleLeaders: true);
         await LoseRecordOnFirstBrokerAsync(cluster);
         // The clock stands still, so that no cached failure expires.
         cluster.Clocks[1] = new FakeTimeProvider();
@@ -57,10 +67,8 @@ public sealed class TakeoverWaitTests
         await cluster.WhenAsync("broker 1 has its replica", () => first.Find(Orders) is not null);
         foreach (var peer in (int[])[2, 3])
         {
-            // The repair of any other partition sends such a request.
-            var response = await first.Host.Repairs.Peers.ReadAsync(
-                peer, first.Find(Orders)!.Id, leaderEpoch: -1, offset: -1, first.Host.Repairs.Stopping);
-            Assert.True(response.IsAbsent);
+            // Caches a failure, as the repair of another partition would.
+            Assert.True((await ReadPeerAsync(first, peer)).IsAbsent);
         }
 
         Assert.Equal(PartitionRegistration.NoLeader, cluster.Controller.Find(Orders).Leader);
@@ -70,6 +78,55 @@ public sealed class TakeoverWaitTests
         cluster.Controller.Hold(1, isHeld: false);
         await cluster.WhenAsync("broker 1 leads", () => IsFirstBrokerLeader(cluster));
         Assert.Equal(1, first.Find(Orders)!.Log.LogEndOffset);
+    }
+
+    [Fact]
+    public async Task An_acknowledged_record_survives_on_a_broker_that_returns_while_another_is_slow_to_respond()
+    {
+        await using var cluster = TestCluster.Start();
+        var mayFail = new TaskCompletionSource();
+        var slow = new StartingBroker(TimeSpan.Zero, responds: false)
+        {
+            MayRespond = mayFail.Task,
+            Failure = () => new IOException("The connection timed out."),
+        };
+        var returning = new StartingBroker(TimeSpan.Zero, responds: false) { Failure = slow.Failure };
+        await LoseRecordOnFirstBrokerAsync(cluster);
+        cluster.Network.Join(2, slow);
+        cluster.Network.Join(3, returning);
+        var first = cluster.StartNode(1);
+        await Task.WhenAll(slow.Asked, returning.Asked).InTime();
+        // Requests to one broker take turns, so the takeover's request has failed when this one has.
+        Assert.True((await ReadPeerAsync(first, 3)).IsAbsent);
+        cluster.StartNode(3);
+        mayFail.SetResult();
+        await cluster.WhenAsync("broker 1 leads", () => IsFirstBrokerLeader(cluster));
+        Assert.Equal(1, first.Find(Orders)!.Log.LogEndOffset);
+    }
+
+    [Fact]
+    public async Task A_takeover_waits_for_a_starting_broker_after_a_slow_repair_has_delayed_it()
+    {
+        await using var cluster = TestCluster.Start(keepsEligibleLeaders: true);
+        await cluster.AppendAsync(Orders, Batches.Plain(1));
+        await LoseRecordOnFirstBrokerAsync(cluster);
+        var mayFail = new TaskCompletionSource();
+        var peer = new StartingBroker(TimeSpan.FromMinutes(1), responds: false) { MayRespond = mayFail.Task };
+        cluster.Network.Join(2, peer);
+        cluster.Clocks[1] = peer;
+        var first = cluster.StartNode(1);
+        await cluster.WhenAsync("broker 1 has its replica", () => first.Find(Orders) is not null);
+        var replica = first.Find(Orders)!;
+        var segment = LogFiles.Path(replica.Log.Folder, 0, LogFiles.LogSuffix);
+        cluster.DiskOf(1).CorruptByte(segment, Batches.Plain(1).Length - 2);
+        // The read detects the damage, and the repair asks broker 2.
+        TestCluster.ReadLogBytes(replica);
+        await peer.Asked.InTime();
+        cluster.Controller.Elect(Orders, 1, unclean: true);
+        await cluster.WhenAsync(
+            "broker 1 knows of its election", () => replica.Leadership.Epoch == first.LastElected(Orders));
+        mayFail.SetResult();
+        await AssertRecordsReachAllBrokersAsync(cluster, peer, records: 2);
     }
 
     [Fact]
@@ -112,13 +169,22 @@ public sealed class TakeoverWaitTests
     private static async Task AssertRecordSurvivesAsync(TestCluster cluster, StartingBroker peer)
     {
         await ElectEmptyAsync(cluster, peer);
+        await AssertRecordsReachAllBrokersAsync(cluster, peer, records: 1);
+    }
+
+    private static async Task AssertRecordsReachAllBrokersAsync(TestCluster cluster, StartingBroker peer, int records)
+    {
         await cluster.WhenAsync(
             "broker 1 has waited for minutes, or leads", () => peer.Requests >= 3 || IsFirstBrokerLeader(cluster));
         cluster.StartNode(2);
         cluster.StartNode(3);
         await cluster.WaitUntilInSyncAsync(Orders);
-        Assert.All(cluster.Nodes.Values, node => Assert.Equal(1, node.Find(Orders)!.Log.LogEndOffset));
+        Assert.All(cluster.Nodes.Values, node => Assert.Equal(records, node.Find(Orders)!.Log.LogEndOffset));
     }
+
+    private static Task<PeerResponse> ReadPeerAsync(TestNode node, int peer) =>
+        node.Host.Repairs.Peers.ReadAsync(
+            peer, node.Find(Orders)!.Id, leaderEpoch: -1, offset: -1, node.Host.Repairs.Stopping);
 
     private static bool IsFirstBrokerLeader(TestCluster cluster) =>
         cluster.Nodes[1].Find(Orders) is { Leadership.IsLeader: true };
@@ -131,10 +197,13 @@ public sealed class TakeoverWaitTests
         cluster.StartNode(1);
     }
 
-    /// <summary>Stops all brokers, broker 1 last. Its files keep no trace of the acknowledged record.</summary>
+    /// <summary>
+    /// Appends a record and stops all brokers, broker 1 last. Its files keep no trace of that acknowledged record.
+    /// </summary>
     private static async Task LoseRecordOnFirstBrokerAsync(TestCluster cluster)
     {
-        await cluster.AppendAsync(Orders, Batches.Plain(1));
+        var batch = Batches.Plain(1);
+        await cluster.AppendAsync(Orders, batch);
         await cluster.WaitUntilInSyncAsync(Orders);
         var folder = cluster.Nodes[1].Find(Orders)!.Log.Folder;
         foreach (var id in TestCluster.Ids)
@@ -148,7 +217,17 @@ public sealed class TakeoverWaitTests
         }
 
         var disk = cluster.DiskOf(1);
-        disk.DeleteFolder(folder);
+        var segment = LogFiles.Path(folder, 0, LogFiles.LogSuffix);
+        var earlierBatches = disk.Content(segment)[..^batch.Length];
+        if (earlierBatches.Length > 0)
+        {
+            disk.SetContent(segment, earlierBatches);
+        }
+        else
+        {
+            disk.DeleteFolder(folder);
+        }
+
         disk.DeleteFile(Path.Combine(TestNode.PathOf(1), OffsetCheckpoint.HighWatermarks));
         disk.DeleteFile(Path.Combine(TestNode.PathOf(1), OffsetCheckpoint.RecoveryPoints));
     }
@@ -156,10 +235,15 @@ public sealed class TakeoverWaitTests
     /// <summary>A fake peer that is also the caller's clock. The first three requests advance it by one step.</summary>
     private sealed class StartingBroker(TimeSpan step, bool responds) : TimeProvider, IRequestDispatcher
     {
+        private readonly TaskCompletionSource _asked = new(TaskCreationOptions.RunContinuationsAsynchronously);
         private long _skipped;
         private int _requests;
 
         public Func<Exception> Failure { get; init; } = () => new TimeoutException();
+
+        public Task MayRespond { get; init; } = Task.CompletedTask;
+
+        public Task Asked => _asked.Task;
 
         public int Requests => Volatile.Read(ref _requests);
 
@@ -172,8 +256,10 @@ public sealed class TakeoverWaitTests
         public IResponseMessage UnsupportedApiVersions() =>
             new ApiVersionsResponse { ErrorCode = ErrorCode.UnsupportedVersion };
 
-        public ValueTask<IResponseMessage?> DispatchAsync(RequestContext context, IRequestMessage request)
+        public async ValueTask<IResponseMessage?> DispatchAsync(RequestContext context, IRequestMessage request)
         {
+            _asked.TrySetResult();
+            await MayRespond;
             // The cap keeps a stalled test within the time for which a takeover waits.
             if (Interlocked.Increment(ref _requests) <= 3)
             {
@@ -185,7 +271,7 @@ public sealed class TakeoverWaitTests
                 throw Failure();
             }
 
-            return new(new ReadReplicaResponse { ErrorCode = ErrorCode.NotLeaderOrFollower });
+            return new ReadReplicaResponse { ErrorCode = ErrorCode.NotLeaderOrFollower };
         }
     }
 }

@@ -24,6 +24,9 @@ internal sealed class TestNetwork(Random random)
     /// <summary>Whether messages get a random delay.</summary>
     public bool IsSlow { get; set; }
 
+    /// <summary>Which nodes the Akka cluster reports as reachable, whether or not they accept connections.</summary>
+    public Func<int, bool> SendsHeartbeats { get; set; } = _ => false;
+
     public void Join(int node, IRequestDispatcher dispatcher)
     {
         lock (_gate)

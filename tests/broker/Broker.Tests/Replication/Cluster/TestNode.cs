@@ -88,7 +88,10 @@ internal sealed class TestNode : IAsyncDisposable
         var configs = new ConfigResolver(settings, id);
         Host = new ReplicaHost(
             id, _directories, Metadata, configs, new Link(id, controller, network), network.ConnectorOf(id), time,
-            NodeOutput, repair: repair);
+            NodeOutput, repair: repair)
+        {
+            IsNodeReachable = broker => network.SendsHeartbeats(broker.Id),
+        };
         // After the host's handler, as in a node: replicas must hear of the failure before the controller can replace
         // their leader.
         _directories.Failed += (_, _) =>
