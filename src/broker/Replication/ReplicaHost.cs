@@ -100,7 +100,8 @@ public sealed class ReplicaHost : IDisposable
     public int BrokerId => Metadata.BrokerId;
 
     /// <summary>
-    /// Whether a broker's node sends heartbeats as a member of the Akka cluster. It does so while it loads its logs.
+    /// Whether a broker's node is a reachable member of the Akka cluster. A node asks to join before it loads its
+    /// logs.
     /// </summary>
     public Func<BrokerRegistration, bool> IsNodeReachable { get; init; } = _ => false;
 

@@ -10,11 +10,12 @@ namespace Milena.Replication;
 /// </summary>
 /// <param name="WaitsForAll">Whether every other replica must respond. If not, absent ones are left out.</param>
 /// <param name="IsOverdue">Whether replicas that are slow to respond are left out too.</param>
+/// <param name="WaitsForStarting">Whether a replica that is starting is waited for, even if overdue.</param>
 /// <param name="KeepsOffsets">
 /// Whether the offsets of lost records must not be reused. False for a mirror, which fetches those records again.
 /// </param>
 internal sealed record Takeover(
-    int LeaderEpoch, int MinInSyncReplicas, bool WaitsForAll, bool IsOverdue, bool KeepsOffsets);
+    int LeaderEpoch, int MinInSyncReplicas, bool WaitsForAll, bool IsOverdue, bool WaitsForStarting, bool KeepsOffsets);
 
 /// <summary>
 /// One attempt to repair a replica's log with records from other replicas. The actor retries until an attempt succeeds.
@@ -36,7 +37,7 @@ internal sealed class RepairAttempt(
     /// </summary>
     public int? CaughtUpInEpoch { get; private set; }
 
-    /// <summary>Whether the takeover has asked a replica that is still starting.</summary>
+    /// <summary>Whether the attempt has met a replica that is starting, or that looks like one.</summary>
     public bool HasMetStartingPeer { get; private set; }
 
     public async Task RunAsync()
@@ -80,8 +81,7 @@ internal sealed class RepairAttempt(
     {
         var responses = await QueryPeersAsync(takeoverOptions.LeaderEpoch).ConfigureAwait(false);
         HasMetStartingPeer = responses.Any(response => response.IsStarting);
-        var hasWaitedEnough = takeoverOptions.IsOverdue && !takeoverOptions.WaitsForAll;
-        var stopsWaitingForPeers = repairs.AcceptsLostEnd(_log) || hasWaitedEnough;
+        var stopsWaitingForPeers = MayStopWaitingForPeers(takeoverOptions);
         var unreadPeers = responses.Where(response => response.Log is null);
         if (!stopsWaitingForPeers && unreadPeers.Any(response => takeoverOptions.WaitsForAll || !response.IsAbsent))
         {
@@ -118,12 +118,20 @@ internal sealed class RepairAttempt(
         }
 
         // A slow peer or a long copy leaves an absent peer time to return.
-        if (!stopsWaitingForPeers && responses.Any(repairs.Peers.MayHaveReturned))
+        HasMetStartingPeer |= responses.Any(repairs.Peers.MayHaveReturned);
+        if (HasMetStartingPeer && !MayStopWaitingForPeers(takeoverOptions))
         {
             return false;
         }
 
         return await TrySkipLostOffsetsAsync(responses, takeoverOptions).ConfigureAwait(false);
+    }
+
+    private bool MayStopWaitingForPeers(Takeover takeoverOptions)
+    {
+        var mustWait = takeoverOptions.WaitsForAll || (takeoverOptions.WaitsForStarting && HasMetStartingPeer);
+        var hasWaitedEnough = takeoverOptions.IsOverdue && !mustWait;
+        return repairs.AcceptsLostEnd(_log) || hasWaitedEnough;
     }
 
     /// <returns>False if records are still missing, and the takeover has to try again.</returns>
@@ -428,9 +436,13 @@ internal sealed class RepairAttempt(
             otherBrokers.Select(
                 broker => repairs.Peers.ReadAsync(broker, replica.Id, leaderEpoch, offset: -1, repairs.Stopping)));
 
-    private async Task<PeerLog?> ReadPeerLogAsync(int broker, int leaderEpoch, long offset) =>
-        (await repairs.Peers.ReadAsync(broker, replica.Id, leaderEpoch, offset, repairs.Stopping).ConfigureAwait(false))
-            .Log;
+    private async Task<PeerLog?> ReadPeerLogAsync(int broker, int leaderEpoch, long offset)
+    {
+        var response = await repairs.Peers.ReadAsync(broker, replica.Id, leaderEpoch, offset, repairs.Stopping)
+            .ConfigureAwait(false);
+        HasMetStartingPeer |= response.IsStarting;
+        return response.Log;
+    }
 
     private async Task<bool> TryChangeLogAsync(Action<Log> change, int? takeoverEpoch = null)
     {

@@ -62,6 +62,8 @@ internal sealed class RepairScheduler(
 
     private bool AllowsUncleanElection => host.Metadata.AllowsUncleanElection(replica.TopicPartition.Topic);
 
+    private bool WaitsForStartingPeers => host.NowMs - _takeoverSinceMs < MaxStartWaitMs && !AllowsUncleanElection;
+
     /// <summary>
     /// Marks the log as complete unless it must be compared with the other replicas. A replica that shares the ISR with
     /// others has caught up by fetching. The last member of the ISR, however, can be elected right after a restart, and
@@ -176,9 +178,10 @@ internal sealed class RepairScheduler(
             return assign;
         }
 
-        if (ended.HasMetStartingPeer)
+        // Restart the short wait, so that the peer gets all of it once it has started.
+        if (ended.HasMetStartingPeer && WaitsForStartingPeers)
         {
-            ExtendWaitForStartingPeer();
+            _waitingSinceMs = host.NowMs;
         }
 
         var isDone = PendingTakeover is null && !replica.Log.NeedsRepair;
@@ -274,14 +277,6 @@ internal sealed class RepairScheduler(
         _failedAttempts = 0;
     }
 
-    private void ExtendWaitForStartingPeer()
-    {
-        if (host.NowMs - _takeoverSinceMs < MaxStartWaitMs && !AllowsUncleanElection)
-        {
-            _waitingSinceMs = host.NowMs;
-        }
-    }
-
     private bool CanResumeFollower() => !replica.Log.Damage.Any() || _failedAttempts >= MaxAttemptsOutOfSync;
 
     private Takeover CreateTakeover(Assign assign) => new(
@@ -289,6 +284,7 @@ internal sealed class RepairScheduler(
         assign.MinInSyncReplicas,
         WaitsForAll: ReplicaRepairs.FindLostEnd(replica.Log) is not null && !AllowsUncleanElection,
         IsOverdue: host.NowMs - _waitingSinceMs > MaxTakeoverWaitMs,
+        WaitsForStarting: WaitsForStartingPeers,
         KeepsOffsets: assign.Mirror is null);
 
     private void ScheduleRetry()

@@ -85,21 +85,27 @@ public sealed class TakeoverWaitTests
     {
         await using var cluster = TestCluster.Start();
         var mayFail = new TaskCompletionSource();
-        var slow = new StartingBroker(TimeSpan.Zero, responds: false)
+        var slow = new StartingBroker(TimeSpan.FromMinutes(1), responds: false)
         {
             MayRespond = mayFail.Task,
             Failure = () => new IOException("The connection timed out."),
         };
-        var returning = new StartingBroker(TimeSpan.Zero, responds: false) { Failure = slow.Failure };
+        var absent = new StartingBroker(TimeSpan.Zero, responds: false) { Failure = slow.Failure };
         await LoseRecordOnFirstBrokerAsync(cluster);
         cluster.Network.Join(2, slow);
-        cluster.Network.Join(3, returning);
+        cluster.Network.Join(3, absent);
+        cluster.Clocks[1] = slow;
         var first = cluster.StartNode(1);
-        await Task.WhenAll(slow.Asked, returning.Asked).InTime();
+        await Task.WhenAll(slow.Asked, absent.Asked).InTime();
         // Requests to one broker take turns, so the takeover's request has failed when this one has.
         Assert.True((await ReadPeerAsync(first, 3)).IsAbsent);
-        cluster.StartNode(3);
+        var loading = new StartingBroker(TimeSpan.Zero, responds: true);
+        cluster.Network.Join(3, loading);
+        cluster.Controller.Unfence(3);
         mayFail.SetResult();
+        await cluster.WhenAsync(
+            "broker 1 waits for broker 3, or leads", () => loading.Requests >= 2 || IsFirstBrokerLeader(cluster));
+        cluster.StartNode(3);
         await cluster.WhenAsync("broker 1 leads", () => IsFirstBrokerLeader(cluster));
         Assert.Equal(1, first.Find(Orders)!.Log.LogEndOffset);
     }
@@ -127,6 +133,14 @@ public sealed class TakeoverWaitTests
             "broker 1 knows of its election", () => replica.Leadership.Epoch == first.LastElected(Orders));
         mayFail.SetResult();
         await AssertRecordsReachAllBrokersAsync(cluster, peer, records: 2);
+    }
+
+    [Fact]
+    public async Task An_acknowledged_record_survives_on_a_broker_that_reports_it_and_is_then_slow_to_send_it()
+    {
+        await using var cluster = TestCluster.Start();
+        var peer = new StartingBroker(TimeSpan.FromMinutes(1), responds: false) { ReportedEndOffset = 1 };
+        await AssertRecordSurvivesAsync(cluster, peer);
     }
 
     [Fact]
@@ -243,6 +257,9 @@ public sealed class TakeoverWaitTests
 
         public Task MayRespond { get; init; } = Task.CompletedTask;
 
+        /// <summary>If set, requests for no records succeed at once with this log end, and are not counted.</summary>
+        public long? ReportedEndOffset { get; init; }
+
         public Task Asked => _asked.Task;
 
         public int Requests => Volatile.Read(ref _requests);
@@ -258,6 +275,11 @@ public sealed class TakeoverWaitTests
 
         public async ValueTask<IResponseMessage?> DispatchAsync(RequestContext context, IRequestMessage request)
         {
+            if (ReportedEndOffset is { } endOffset && request is ReadReplicaRequest { Offset: < 0 })
+            {
+                return new ReadReplicaResponse { LogEndOffset = endOffset, Epochs = [new() { Epoch = 0 }] };
+            }
+
             _asked.TrySetResult();
             await MayRespond;
             // The cap keeps a stalled test within the time for which a takeover waits.
