@@ -24,9 +24,12 @@ internal sealed class LastEpochRepair(
     /// Sets the last batch's epoch to the epoch that another replica has for the same batch. If no replica has the
     /// batch, an epoch above the current leader epoch is lowered to the current one.
     /// </summary>
-    /// <param name="givesUp">Whether a replica that cannot be read counts as not having the batch.</param>
+    /// <param name="givesUp">
+    /// Whether a replica that cannot be read counts as not having the batch. It is asked after a failed read,
+    /// which may show that the replica is starting.
+    /// </param>
     /// <returns>False if the takeover has to try again.</returns>
-    public async Task<bool> CorrectLocalEpochAsync(List<PeerLog> peers, bool givesUp)
+    public async Task<bool> CorrectLocalEpochAsync(List<PeerLog> peers, Func<bool> givesUp)
     {
         if (log.LeaderEpochs.Starts is not [.., var lastEpoch] || IsEpochTrusted(lastEpoch, peers))
         {
@@ -65,7 +68,7 @@ internal sealed class LastEpochRepair(
         if (followsDamage && confirmedEpochs.Count == 0)
         {
             // Only another replica's copy can replace the batch, so wait for those that are starting.
-            return givesUp;
+            return givesUp();
         }
 
         RecordBatchHeader.SetLeaderEpoch(batch, epoch);
@@ -122,7 +125,7 @@ internal sealed class LastEpochRepair(
     /// The plausible epochs that other replicas have for a batch; null if the takeover has to try again.
     /// </returns>
     private async Task<List<int>?> ReadPeerEpochsAsync(
-        RecordBatchHeader header, List<PeerLog> peers, bool ignoresUnreadablePeers)
+        RecordBatchHeader header, List<PeerLog> peers, Func<bool> ignoresUnreadablePeers)
     {
         var epochs = new List<int>();
         var holders = peers
@@ -131,7 +134,7 @@ internal sealed class LastEpochRepair(
         foreach (var peer in holders)
         {
             var peerLog = await readPeer(peer.BrokerId, header.BaseOffset).ConfigureAwait(false);
-            if (peerLog is null && !ignoresUnreadablePeers)
+            if (peerLog is null && !ignoresUnreadablePeers())
             {
                 return null;
             }

@@ -81,9 +81,9 @@ internal sealed class RepairAttempt(
     {
         var responses = await QueryPeersAsync(takeoverOptions.LeaderEpoch).ConfigureAwait(false);
         HasMetStartingPeer = responses.Any(response => response.IsStarting);
-        var stopsWaitingForPeers = MayStopWaitingForPeers(takeoverOptions);
         var unreadPeers = responses.Where(response => response.Log is null);
-        if (!stopsWaitingForPeers && unreadPeers.Any(response => takeoverOptions.WaitsForAll || !response.IsAbsent))
+        var lacksResponse = unreadPeers.Any(response => takeoverOptions.WaitsForAll || !response.IsAbsent);
+        if (lacksResponse && !MayStopWaitingForPeers(takeoverOptions))
         {
             return false;
         }
@@ -98,21 +98,22 @@ internal sealed class RepairAttempt(
             change => TryChangeLogAsync(change, takeoverOptions.LeaderEpoch));
         if (otherBrokers.Count > 0)
         {
-            var isEpochChecked =
-                await epochRepair.CorrectLocalEpochAsync(peers, stopsWaitingForPeers).ConfigureAwait(false);
+            var isEpochChecked = await epochRepair
+                .CorrectLocalEpochAsync(peers, () => MayStopWaitingForPeers(takeoverOptions))
+                .ConfigureAwait(false);
             if (!isEpochChecked)
             {
                 return false;
             }
         }
 
-        if (!await TryCopyFromMostAdvancedAsync(peers, takeoverOptions, stopsWaitingForPeers).ConfigureAwait(false))
+        if (!await TryCopyFromMostAdvancedAsync(peers, takeoverOptions).ConfigureAwait(false))
         {
             return false;
         }
 
         var isRaisedEpochHandled = await epochRepair.CopyBatchWithRaisedEpochAsync(reportedLogs).ConfigureAwait(false);
-        if (!isRaisedEpochHandled && !stopsWaitingForPeers)
+        if (!isRaisedEpochHandled && !MayStopWaitingForPeers(takeoverOptions))
         {
             return false;
         }
@@ -127,6 +128,7 @@ internal sealed class RepairAttempt(
         return await TrySkipLostOffsetsAsync(responses, takeoverOptions).ConfigureAwait(false);
     }
 
+    /// <remarks>The result must not be kept across a read, which can show that a peer is starting.</remarks>
     private bool MayStopWaitingForPeers(Takeover takeoverOptions)
     {
         var mustWait = takeoverOptions.WaitsForAll || (takeoverOptions.WaitsForStarting && HasMetStartingPeer);
@@ -135,8 +137,7 @@ internal sealed class RepairAttempt(
     }
 
     /// <returns>False if records are still missing, and the takeover has to try again.</returns>
-    private async Task<bool> TryCopyFromMostAdvancedAsync(
-        List<PeerLog> peers, Takeover takeoverOptions, bool stopsWaitingForPeers)
+    private async Task<bool> TryCopyFromMostAdvancedAsync(List<PeerLog> peers, Takeover takeoverOptions)
     {
         // As in Raft, the log with the latest epoch, and the longest of those, has all committed records.
         var peersAhead = peers
@@ -155,7 +156,7 @@ internal sealed class RepairAttempt(
         }
 
         var hasEmptiedLog = _log.ExpectedEndOffset > expectedEnd;
-        if (stopsWaitingForPeers && !hasEmptiedLog)
+        if (MayStopWaitingForPeers(takeoverOptions) && !hasEmptiedLog)
         {
             return true;
         }

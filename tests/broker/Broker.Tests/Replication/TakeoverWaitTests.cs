@@ -143,6 +143,44 @@ public sealed class TakeoverWaitTests
         await AssertRecordSurvivesAsync(cluster, peer);
     }
 
+    /// <remarks>With the epoch of the takeover, the batch would make broker 2's longer log look outdated.</remarks>
+    /// <param name="corrupt">The broker that has only the first of two batches, with a corrupt epoch.</param>
+    [Theory]
+    [InlineData(1)]
+    [InlineData(3)]
+    public async Task An_overdue_takeover_waits_for_a_slow_broker_before_it_replaces_a_corrupt_epoch(int corrupt)
+    {
+        await using var cluster = TestCluster.Start();
+        var batch = Batches.Plain(1);
+        await cluster.AppendAsync(Orders, batch);
+        await cluster.WaitUntilInSyncAsync(Orders);
+        var folders = cluster.Nodes.ToDictionary(node => node.Key, node => node.Value.Find(Orders)!.Log.Folder);
+        await LoseRecordOnFirstBrokerAsync(cluster);
+        var disk = cluster.DiskOf(corrupt);
+        var segment = LogFiles.Path(folders[corrupt], 0, LogFiles.LogSuffix);
+        var content = disk.Content(segment)[..batch.Length];
+        RecordBatchHeader.SetLeaderEpoch(content, 1 << 16);
+        disk.SetContent(segment, content);
+        disk.DeleteFile(Path.Combine(folders[corrupt], LogFiles.LeaderEpochs));
+        if (corrupt != 1)
+        {
+            cluster.DiskOf(1).DeleteFolder(folders[1]);
+            var follower = cluster.StartNode(corrupt);
+            await cluster.WhenAsync("the follower has its replica", () => follower.Find(Orders) is not null);
+        }
+
+        var peer = new StartingBroker(TimeSpan.FromMinutes(1), responds: false)
+        {
+            ReportedEndOffset = 2,
+            // Not the error of a starting broker, so the next attempt is overdue.
+            FirstError = ErrorCode.UnknownServerError,
+        };
+        cluster.Network.Join(2, peer);
+        cluster.Clocks[1] = peer;
+        cluster.StartNode(1);
+        await AssertRecordsReachAllBrokersAsync(cluster, peer, records: 2);
+    }
+
     [Fact]
     public async Task A_takeover_does_not_wait_for_an_unreachable_broker()
     {
@@ -190,8 +228,11 @@ public sealed class TakeoverWaitTests
     {
         await cluster.WhenAsync(
             "broker 1 has waited for minutes, or leads", () => peer.Requests >= 3 || IsFirstBrokerLeader(cluster));
-        cluster.StartNode(2);
-        cluster.StartNode(3);
+        foreach (var id in TestCluster.Ids.Except(cluster.Nodes.Keys).ToList())
+        {
+            cluster.StartNode(id);
+        }
+
         await cluster.WaitUntilInSyncAsync(Orders);
         Assert.All(cluster.Nodes.Values, node => Assert.Equal(records, node.Find(Orders)!.Log.LogEndOffset));
     }
@@ -260,6 +301,9 @@ public sealed class TakeoverWaitTests
         /// <summary>If set, requests for no records succeed at once with this log end, and are not counted.</summary>
         public long? ReportedEndOffset { get; init; }
 
+        /// <summary>If set, the response to the first request that is counted.</summary>
+        public ErrorCode? FirstError { get; init; }
+
         public Task Asked => _asked.Task;
 
         public int Requests => Volatile.Read(ref _requests);
@@ -282,10 +326,16 @@ public sealed class TakeoverWaitTests
 
             _asked.TrySetResult();
             await MayRespond;
+            var requests = Interlocked.Increment(ref _requests);
             // The cap keeps a stalled test within the time for which a takeover waits.
-            if (Interlocked.Increment(ref _requests) <= 3)
+            if (requests <= 3)
             {
                 Interlocked.Add(ref _skipped, (long)step.TotalSeconds * TimestampFrequency);
+            }
+
+            if (requests == 1 && FirstError is { } error)
+            {
+                return new ReadReplicaResponse { ErrorCode = error };
             }
 
             if (!responds)
