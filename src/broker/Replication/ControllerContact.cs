@@ -138,6 +138,12 @@ public sealed class ControllerContact(MetadataStore metadata, TimeProvider time,
         }
     }
 
+    /// <summary>
+    /// Whether the controller may have fenced this broker before its contact <see cref="IsLost"/>. A lease rules that
+    /// out, but the built-in timeouts have none.
+    /// </summary>
+    public bool MayBeFencedUnnoticed => timeouts.ContactLease is null && !IsRecent;
+
     /// <summary>Whether a replica that still has the leader's role must stop acting in it.</summary>
     /// <remarks>A replica gets its new role through its mailbox, some time after the metadata is applied.</remarks>
     public bool MayBeReplaced(ReplicaId leader)

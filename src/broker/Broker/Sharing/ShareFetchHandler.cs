@@ -240,7 +240,7 @@ public sealed class ShareFetchHandler(BrokerContext broker, ShareRequests reques
                 continue;
             }
 
-            if (broker.Replicas.Contact.MayBeReplaced(partition!.Replica.Id))
+            if (MayHaveSuccessor(partition!))
             {
                 // A successor may have delivered the records that are still available here. An error would make
                 // consumers give up the records that they hold, also where the quorum only elects a new leader.
@@ -256,7 +256,7 @@ public sealed class ShareFetchHandler(BrokerContext broker, ShareRequests reques
             try
             {
                 var isStrict = request.ShareAcquireMode == StrictMode;
-                var acquired = partition.Acquire(
+                var acquired = partition!.Acquire(
                     session.Member, (int)remainingRecords, remainingBytes, atLeastOneBatch, isStrict);
                 if (acquired is { } read)
                 {
@@ -290,5 +290,14 @@ public sealed class ShareFetchHandler(BrokerContext broker, ShareRequests reques
         }
 
         return mustRespond;
+    }
+
+    /// <remarks>
+    /// Stricter than for appends, which a replaced leader cannot commit. Nothing takes back a delivery.
+    /// </remarks>
+    private bool MayHaveSuccessor(SharedPartition partition)
+    {
+        var contact = broker.Replicas.Contact;
+        return contact.MayBeFencedUnnoticed || contact.MayBeReplaced(partition.Replica.Id);
     }
 }

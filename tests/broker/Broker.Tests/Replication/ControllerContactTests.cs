@@ -105,6 +105,17 @@ public sealed class ControllerContactTests
     }
 
     [Fact]
+    public void Only_without_a_lease_can_a_pause_hide_that_the_broker_was_fenced()
+    {
+        ControllerContact[] contacts = [_contact, CreateContactWithSessionOfNineSeconds()];
+        Array.ForEach(contacts, contact => contact.Observe(hasLeaderContact: true, ageMs: 0));
+
+        _clock.Advance(TimeSpan.FromSeconds(2));
+
+        Assert.Equal([true, false], contacts.Select(contact => contact.MayBeFencedUnnoticed));
+    }
+
+    [Fact]
     public void With_the_built_in_timeouts_a_slow_controller_stops_no_writes()
     {
         _contact.Observe(hasLeaderContact: true, ageMs: 5000);

@@ -35,11 +35,15 @@ public sealed class ShareStateErrorTests
     }
 
     /// <remarks>Its successor may have delivered the records that it still counts as available.</remarks>
-    [Fact]
-    public async Task A_leader_without_quorum_contact_delivers_no_records()
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public async Task A_leader_that_was_cut_off_or_paused_delivers_no_records_until_its_contact_lasts(bool wasPaused)
     {
         var clock = TestClock.Create();
-        await using var cluster = TestCluster.Start(clockOfFirst: clock, keepsEligibleLeaders: true);
+        // The built-in session, which gives no lease.
+        await using var cluster = TestCluster.Start(
+            clockOfFirst: clock, keepsEligibleLeaders: true, settings: ("broker.session.timeout.ms", "1500"));
         cluster.Controller.CreateTopic(TopicNames.ShareGroupState, 1, [2]);
         await cluster.AppendAsync(Orders, Batches.Plain());
         await cluster.AppendAsync(Orders, Batches.Plain());
@@ -51,10 +55,25 @@ public sealed class ShareStateErrorTests
         Assert.Equal([0], await AcquireAsync());
         fetch.MaxWaitMs = 0;
 
-        leader.LoseQuorumContact(clock);
+        var contact = leader.Host.Contact;
+        contact.Observe(hasLeaderContact: true);
+        if (wasPaused)
+        {
+            clock.Advance(leader.Host.Settings.Timeouts.Session);
+        }
+        else
+        {
+            leader.LoseQuorumContact(clock);
+        }
+
         Assert.Empty(await AcquireAsync());
 
-        leader.Host.Contact.Observe(hasLeaderContact: true);
+        // The first report after a gap may show the old state.
+        contact.Observe(hasLeaderContact: true);
+        Assert.Empty(await AcquireAsync());
+
+        clock.Advance(contact.Window);
+        contact.Observe(hasLeaderContact: true);
         Assert.NotEmpty(await AcquireAsync());
 
         async Task<List<long>> AcquireAsync()
