@@ -139,8 +139,8 @@ public sealed class ControllerContact(MetadataStore metadata, TimeProvider time,
     }
 
     /// <summary>
-    /// Whether the controller may have fenced this broker before its contact <see cref="IsLost"/>. A lease rules that
-    /// out, but the built-in timeouts have none.
+    /// Whether the controller may have fenced this broker for its silence before its contact <see cref="IsLost"/>. A
+    /// lease rules that out, but the built-in timeouts have none.
     /// </summary>
     public bool MayBeFencedUnnoticed => timeouts.ContactLease is null && !IsRecent;
 

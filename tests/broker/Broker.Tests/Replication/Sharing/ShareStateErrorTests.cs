@@ -36,14 +36,16 @@ public sealed class ShareStateErrorTests
 
     /// <remarks>Its successor may have delivered the records that it still counts as available.</remarks>
     [Theory]
-    [InlineData(false)]
-    [InlineData(true)]
-    public async Task A_leader_that_was_cut_off_or_paused_delivers_no_records_until_its_contact_lasts(bool wasPaused)
+    [InlineData(false, false)]
+    [InlineData(false, true)]
+    [InlineData(true, false)]
+    [InlineData(true, true)]
+    public async Task A_leader_that_was_cut_off_or_paused_delivers_no_records(bool wasPaused, bool hasLease)
     {
         var clock = TestClock.Create();
-        // The built-in session, which gives no lease.
+        var sessionMs = hasLease ? "9000" : "1500";
         await using var cluster = TestCluster.Start(
-            clockOfFirst: clock, keepsEligibleLeaders: true, settings: ("broker.session.timeout.ms", "1500"));
+            clockOfFirst: clock, keepsEligibleLeaders: true, settings: ("broker.session.timeout.ms", sessionMs));
         cluster.Controller.CreateTopic(TopicNames.ShareGroupState, 1, [2]);
         await cluster.AppendAsync(Orders, Batches.Plain());
         await cluster.AppendAsync(Orders, Batches.Plain());
@@ -56,7 +58,7 @@ public sealed class ShareStateErrorTests
         fetch.MaxWaitMs = 0;
 
         var contact = leader.Host.Contact;
-        contact.Observe(hasLeaderContact: true);
+        contact.Observe(hasLeaderContact: true, ageMs: 0);
         if (wasPaused)
         {
             clock.Advance(leader.Host.Settings.Timeouts.Session);
@@ -68,12 +70,15 @@ public sealed class ShareStateErrorTests
 
         Assert.Empty(await AcquireAsync());
 
-        // The first report after a gap may show the old state.
-        contact.Observe(hasLeaderContact: true);
-        Assert.Empty(await AcquireAsync());
+        contact.Observe(hasLeaderContact: true, ageMs: 0, committedEnd: 0);
+        if (!hasLease)
+        {
+            // The first report after a gap may show the old state.
+            Assert.Empty(await AcquireAsync());
+            clock.Advance(contact.Window);
+            contact.Observe(hasLeaderContact: true, ageMs: 0, committedEnd: 0);
+        }
 
-        clock.Advance(contact.Window);
-        contact.Observe(hasLeaderContact: true);
         Assert.NotEmpty(await AcquireAsync());
 
         async Task<List<long>> AcquireAsync()
