@@ -217,8 +217,8 @@ internal sealed class PeerReplicas(
         time.GetElapsedTime(failure.At) < FailureLifetime && !HasRegistrationChanged(failure.Response.Broker);
 
     /// <summary>
-    /// Whether the broker has registered again, or was fenced or unfenced. False if it was not registered, or no longer
-    /// is.
+    /// Whether the broker's current registration differs from the earlier one in epoch or fencing. False if either
+    /// registration is missing.
     /// </summary>
     private bool HasRegistrationChanged(BrokerRegistration? earlier)
     {
