@@ -89,8 +89,9 @@ public sealed class ShareFetchHandler(BrokerContext broker, ShareRequests reques
                 "The first request of a share session acknowledges nothing: what the consumer had before is no longer its own.");
         }
 
+        // Zero is valid: with an exact limit, Java asks one broker for records, and only updates its other sessions.
         var wantsRecords = !request.IsRenewAck && request.ShareSessionEpoch >= 0;
-        if (wantsRecords && request.MaxRecords <= 0)
+        if (wantsRecords && request.MaxRecords < 0)
         {
             return new(ErrorCode.InvalidRequest, $"A consumer cannot be given {request.MaxRecords} records.");
         }
@@ -136,7 +137,7 @@ public sealed class ShareFetchHandler(BrokerContext broker, ShareRequests reques
         var initialWakeCount = connection.WakeCount;
         var partitionIds = sessions.RotatePartitions(session);
         var mustRespond = AcquireRecords(context, request, session, partitionIds, response);
-        if (mustRespond || request.MaxWaitMs <= 0)
+        if (mustRespond || request.MaxWaitMs <= 0 || request.MaxRecords == 0)
         {
             return;
         }

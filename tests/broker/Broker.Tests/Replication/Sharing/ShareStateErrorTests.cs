@@ -11,7 +11,7 @@ using Milena.Support;
 
 namespace Milena.Broker.Tests.Replication;
 
-/// <summary>What a share consumer gets from a leader that cannot know the group's current state.</summary>
+/// <summary>When a share consumer gets no records from a leader, and with which error.</summary>
 public sealed class ShareStateErrorTests
 {
     private static readonly TopicPartition Orders = new(TestCluster.Topic, 0);
@@ -87,6 +87,35 @@ public sealed class ShareStateErrorTests
             fetch.ShareSessionEpoch++;
             var partitions = response.Responses.SelectMany(topic => topic.Partitions).ToList();
             Assert.All(partitions, partition => Assert.Equal(ErrorCode.None, partition.ErrorCode));
+            return [.. partitions.SelectMany(partition => partition.AcquiredRecords, (_, range) => range.FirstOffset)];
+        }
+    }
+
+    [Fact]
+    public async Task A_fetch_of_no_records_opens_a_session_without_waiting()
+    {
+        await using var cluster = TestCluster.Start(keepsEligibleLeaders: true);
+        cluster.Controller.CreateTopic(TopicNames.ShareGroupState, 1, [2]);
+        await cluster.AppendAsync(Orders, Batches.Plain());
+        var leader = cluster.Nodes[1];
+        await using var requests = new BrokerRequests(leader.Host, new FixedCoordinator(ErrorCode.None));
+        var dispatcher = CreateDispatcher(leader, requests);
+        var context = TestNode.CreateRequestContext(ApiKey.ShareFetch);
+        var fetch = CreateFetch(leader);
+        fetch.MaxRecords = 0;
+        fetch.MaxWaitMs = int.MaxValue;
+        Assert.Empty(await AcquireAsync());
+
+        fetch.MaxRecords = 1;
+        fetch.ShareSessionEpoch = 1;
+        fetch.Topics = [];
+        Assert.Equal(0, Assert.Single(await AcquireAsync()));
+
+        async Task<List<long>> AcquireAsync()
+        {
+            var response = (ShareFetchResponse)(await dispatcher.DispatchAsync(context, fetch).AsTask().InTime())!;
+            Assert.Equal(ErrorCode.None, response.ErrorCode);
+            var partitions = response.Responses.SelectMany(topic => topic.Partitions);
             return [.. partitions.SelectMany(partition => partition.AcquiredRecords, (_, range) => range.FirstOffset)];
         }
     }

@@ -21,7 +21,7 @@ public class Client {
             case "seek" -> seek(args[1], rest[0], rest[1], Long.parseLong(rest[2]));
             case "group" -> group(args[1], rest[0], rest[1]);
             case "share" -> share(args[1], rest[0], rest[1], rest[2]);
-            case "share-group" -> shareGroup(args[1], rest[0], rest[1]);
+            case "share-group" -> shareGroup(args[1], rest[0], rest[1], rest.length > 2 ? rest[2] : null);
             default -> throw new IllegalArgumentException(args[0]);
         }
     }
@@ -66,8 +66,9 @@ public class Client {
         }
     }
 
-    private static void shareGroup(String address, String topic, String group) {
-        Map<String, Object> settings = Map.of("bootstrap.servers", address, "group.id", group);
+    private static void shareGroup(String address, String topic, String group, String acquireMode) {
+        var settings = new HashMap<String, Object>(Map.of("bootstrap.servers", address, "group.id", group));
+        if (acquireMode != null) settings.putAll(Map.of("share.acquire.mode", acquireMode, "max.poll.records", 10));
         try (var consumer = new KafkaShareConsumer<>(settings, new StringDeserializer(), new StringDeserializer())) {
             consumer.subscribe(List.of(topic));
             while (!ended()) {
