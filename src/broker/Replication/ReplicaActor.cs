@@ -268,6 +268,7 @@ public sealed partial class ReplicaActor : UntypedPersistentActor, IWithTimers
         _tierRecovery.Cancel();
         _truncation.Cancel();
         _repairs.CancelTakeover();
+        _repairs.ForgetReportsIfReplaced(registration);
         _repairs.MarkCompleteIfProven(registration);
 
         if (isElected)

@@ -778,7 +778,7 @@ public sealed partial class Log : IDisposable
     public bool MayBeIncomplete => _completeness.MayBeIncomplete;
 
     /// <summary>
-    /// An end offset that the log is known to have had on disk. If the log ends below it, records are lost.
+    /// An end offset that this log or another replica is known to have had. If the log ends below it, records are lost.
     /// </summary>
     public long ExpectedEndOffset => _completeness.ExpectedEndOffset;
 
@@ -787,7 +787,7 @@ public sealed partial class Log : IDisposable
     /// </summary>
     public bool HasLostCommittedEnd => _completeness.HasLostCommittedEnd;
 
-    /// <summary>Notes that this new log replaces one whose folder is gone.</summary>
+    /// <summary>Notes that the log may lack records, as when it replaces one whose folder is gone.</summary>
     /// <param name="expectedEndOffset">0 if nothing is known of the lost log.</param>
     public void MarkIncomplete(long expectedEndOffset) => _completeness.MarkIncomplete(expectedEndOffset);
 

@@ -31,6 +31,10 @@ internal sealed record PeerLog(
         Epochs = [.. Epochs.Where(start => start.Epoch <= epoch)],
     };
 
+    /// <summary>Whether this log ends in a later epoch than the other, or in the same one and no earlier.</summary>
+    public bool IsAtLeastAsAdvancedAs(PeerLog other) =>
+        LastEpoch == other.LastEpoch ? EndOffset >= other.EndOffset : LastEpoch > other.LastEpoch;
+
     /// <inheritdoc cref="LeaderEpochs.CommonEndOffset"/>
     public long CommonEndOffset(Log log) => log.LeaderEpochs.CommonEndOffset(log.LogEndOffset, Epochs, EndOffset);
 }

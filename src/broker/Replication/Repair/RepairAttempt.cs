@@ -15,7 +15,13 @@ namespace Milena.Replication;
 /// Whether the offsets of lost records must not be reused. False for a mirror, which fetches those records again.
 /// </param>
 internal sealed record Takeover(
-    int LeaderEpoch, int MinInSyncReplicas, bool WaitsForAll, bool IsOverdue, bool WaitsForStarting, bool KeepsOffsets);
+    int LeaderEpoch, int MinInSyncReplicas, bool WaitsForAll, bool IsOverdue, bool WaitsForStarting, bool KeepsOffsets)
+{
+    /// <summary>Whether the topic may give up records to get a leader.</summary>
+    public required bool AllowsUncleanElection { get; init; }
+
+    public required TakeoverHistory History { get; init; }
+}
 
 /// <summary>
 /// One attempt to repair a replica's log with records from other replicas. The actor retries until an attempt succeeds.
@@ -81,15 +87,23 @@ internal sealed class RepairAttempt(
     {
         var responses = await QueryPeersAsync(takeoverOptions.LeaderEpoch).ConfigureAwait(false);
         HasMetStartingPeer = responses.Any(response => response.IsStarting);
+        var reportedLogs = responses.Select(response => response.Log).OfType<PeerLog>().ToList();
+        var peers = reportedLogs.ConvertAll(peer => peer.UpToEpoch(takeoverOptions.LeaderEpoch));
+        takeoverOptions.History.AddReports(peers.Where(IsContinuationOfLocalLog));
+        if (FindUnstoredLoss(peers, takeoverOptions) is { } report)
+        {
+            await StoreReportedEndAsync(report, takeoverOptions).ConfigureAwait(false);
+            return false;
+        }
+
+        var waitsForAbsent = MustWaitForAbsentPeers(peers, takeoverOptions);
         var unreadPeers = responses.Where(response => response.Log is null);
-        var lacksResponse = unreadPeers.Any(response => takeoverOptions.WaitsForAll || !response.IsAbsent);
+        var lacksResponse = unreadPeers.Any(response => waitsForAbsent || !response.IsAbsent);
         if (lacksResponse && !MayStopWaitingForPeers(takeoverOptions))
         {
             return false;
         }
 
-        var reportedLogs = responses.Select(response => response.Log).OfType<PeerLog>().ToList();
-        var peers = reportedLogs.ConvertAll(peer => peer.UpToEpoch(takeoverOptions.LeaderEpoch));
         var epochRepair = new LastEpochRepair(
             repairs,
             _log,
@@ -128,6 +142,43 @@ internal sealed class RepairAttempt(
         return await TrySkipLostOffsetsAsync(responses, takeoverOptions).ConfigureAwait(false);
     }
 
+    /// <summary>
+    /// Finds an earlier report of records that no responding peer has, and that the log does not expect yet.
+    /// </summary>
+    private PeerLog? FindUnstoredLoss(List<PeerLog> peers, Takeover takeoverOptions)
+    {
+        if (takeoverOptions.AllowsUncleanElection || repairs.AcceptsLostEnd(_log))
+        {
+            return null;
+        }
+
+        if (takeoverOptions.History.FindReportAheadOf(peers) is not { } report)
+        {
+            return null;
+        }
+
+        return IsContinuationOfLocalLog(report) && report.EndOffset > _log.ExpectedEndOffset ? report : null;
+    }
+
+    /// <summary>
+    /// Makes the reported records a known loss, for which later attempts wait, even after a restart. Otherwise their
+    /// replica would cut them when it returns.
+    /// </summary>
+    private async Task StoreReportedEndAsync(PeerLog report, Takeover takeoverOptions)
+    {
+        takeoverOptions.History.IsLossOnlyReported |= ReplicaRepairs.FindLostEnd(_log) is null;
+        await TryChangeLogAsync(log => log.MarkIncomplete(report.EndOffset), takeoverOptions.LeaderEpoch)
+            .ConfigureAwait(false);
+    }
+
+    /// <remarks>A report is no reason to wait for other peers once the reported records are within reach.</remarks>
+    private static bool MustWaitForAbsentPeers(List<PeerLog> peers, Takeover takeoverOptions)
+    {
+        var history = takeoverOptions.History;
+        var hasFoundLostRecords = history.IsLossOnlyReported && history.FindReportAheadOf(peers) is null;
+        return takeoverOptions.WaitsForAll && !hasFoundLostRecords;
+    }
+
     /// <remarks>The result must not be kept across a read, which can show that a peer is starting.</remarks>
     private bool MayStopWaitingForPeers(Takeover takeoverOptions)
     {
@@ -155,13 +206,21 @@ internal sealed class RepairAttempt(
             }
         }
 
-        var hasEmptiedLog = _log.ExpectedEndOffset > expectedEnd;
-        if (MayStopWaitingForPeers(takeoverOptions) && !hasEmptiedLog)
+        if (peersAhead.Count == 0 || _log.LogEndOffset >= peersAhead[0].EndOffset)
         {
             return true;
         }
 
-        return peersAhead.Count == 0 || _log.LogEndOffset >= peersAhead[0].EndOffset;
+        var hasEmptiedLog = _log.ExpectedEndOffset > expectedEnd;
+        if (hasEmptiedLog || !MayStopWaitingForPeers(takeoverOptions))
+        {
+            return false;
+        }
+
+        // One failure proves little: the peer may have stopped, or cleaned its log, since its report.
+        var hasFailedHereBefore = takeoverOptions.History.FailedCopyOffset == _log.LogEndOffset;
+        takeoverOptions.History.FailedCopyOffset = _log.LogEndOffset;
+        return hasFailedHereBefore;
     }
 
     /// <summary>

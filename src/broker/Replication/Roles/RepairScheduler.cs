@@ -47,6 +47,7 @@ internal sealed class RepairScheduler(
     private const int MaxAttemptsOutOfSync = 5;
 
     private Assign? _takeover;
+    private TakeoverHistory _history = new();
     private int? _attemptedEpoch;
     private long _takeoverSinceMs;
     private long _waitingSinceMs;
@@ -115,6 +116,15 @@ internal sealed class RepairScheduler(
 
     public void CancelTakeover() => _takeover = null;
 
+    /// <summary>Under another leader, the peers cut and extend their logs, so their reports no longer hold.</summary>
+    public void ForgetReportsIfReplaced(PartitionRegistration registration)
+    {
+        if (registration.Leader != PartitionRegistration.NoLeader && registration.Leader != replica.Id.BrokerId)
+        {
+            _history = new TakeoverHistory();
+        }
+    }
+
     public void OnRepairDue()
     {
         // Notify first: the log has just detected damage, or a check has already ruled the damage out.
@@ -173,6 +183,7 @@ internal sealed class RepairScheduler(
         if (PendingTakeover is { } assign && ended.MayLeadInEpoch == assign.Registration.LeaderEpoch)
         {
             replica.Log.MarkComplete();
+            _history = new TakeoverHistory();
             _attemptedEpoch = null;
             _failedAttempts = 0;
             return assign;
@@ -285,7 +296,11 @@ internal sealed class RepairScheduler(
         WaitsForAll: ReplicaRepairs.FindLostEnd(replica.Log) is not null && !AllowsUncleanElection,
         IsOverdue: host.NowMs - _waitingSinceMs > MaxTakeoverWaitMs,
         WaitsForStarting: WaitsForStartingPeers,
-        KeepsOffsets: assign.Mirror is null);
+        KeepsOffsets: assign.Mirror is null)
+    {
+        AllowsUncleanElection = AllowsUncleanElection,
+        History = _history,
+    };
 
     private void ScheduleRetry()
     {

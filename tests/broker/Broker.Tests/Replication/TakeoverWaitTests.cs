@@ -143,6 +143,102 @@ public sealed class TakeoverWaitTests
         await AssertRecordSurvivesAsync(cluster, peer);
     }
 
+    /// <param name="isCopyDelayed">Whether a starting broker 3 ends the first attempt before the copy begins.</param>
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public async Task An_acknowledged_record_survives_on_a_broker_that_reports_it_and_then_stops(bool isCopyDelayed)
+    {
+        await using var cluster = TestCluster.Start();
+        var peer = CreateBrokerThatStopsAfterItsReport();
+        await LoseRecordOnFirstBrokerAsync(cluster);
+        if (isCopyDelayed)
+        {
+            var starting = new StartingBroker(TimeSpan.Zero, responds: false)
+            {
+                FirstError = ErrorCode.NotLeaderOrFollower,
+                Failure = peer.Failure,
+            };
+            cluster.Network.Join(3, starting);
+        }
+
+        cluster.Network.Join(2, peer);
+        cluster.Clocks[1] = peer;
+        cluster.StartNode(1);
+        await AssertRecordsReachAllBrokersAsync(cluster, peer, records: 1);
+    }
+
+    [Fact]
+    public async Task A_takeover_reports_the_records_of_a_stopped_broker_and_expects_them_after_a_crash()
+    {
+        await using var cluster = TestCluster.Start();
+        var peer = CreateBrokerThatStopsAfterItsReport();
+        await ElectEmptyAsync(cluster, peer);
+        await cluster.WhenAsync(
+            "broker 1 reports the missing record, or leads",
+            () => cluster.Nodes[1].Host.Repairs.Damage.Any() || IsFirstBrokerLeader(cluster));
+        var damage = Assert.Single(cluster.Nodes[1].Host.Repairs.Damage);
+        Assert.Equal((0, 1, false), (damage.Range.From, damage.Range.To, damage.IsLost));
+
+        await cluster.CrashAsync(1, losesPower: true);
+        var restarted = cluster.StartNode(1);
+        await cluster.WhenAsync("broker 1 has its replica", () => restarted.Find(Orders) is not null);
+        Assert.Equal(1, restarted.Find(Orders)!.Log.ExpectedEndOffset);
+    }
+
+    [Fact]
+    public async Task A_takeover_that_waits_for_reported_records_ends_without_the_third_broker()
+    {
+        await using var cluster = TestCluster.Start();
+        await ElectEmptyAsync(cluster, CreateBrokerThatStopsAfterItsReport());
+        var first = cluster.Nodes[1];
+        await cluster.WhenAsync("broker 1 reports the missing record", () => first.Host.Repairs.Damage.Any());
+        cluster.StartNode(2);
+        await cluster.WhenAsync("broker 1 leads", () => IsFirstBrokerLeader(cluster));
+        Assert.Equal(1, first.Find(Orders)!.Log.LogEndOffset);
+        Assert.Empty(first.Host.Repairs.Damage);
+    }
+
+    [Fact]
+    public async Task An_unclean_takeover_gives_up_the_records_of_a_stopped_broker()
+    {
+        await using var cluster = TestCluster.Start(settings: ("unclean.leader.election.enable", "true"));
+        await ElectEmptyAsync(cluster, CreateBrokerThatStopsAfterItsReport());
+        await cluster.WhenAsync("broker 1 leads", () => IsFirstBrokerLeader(cluster));
+        Assert.Equal(0, cluster.Nodes[1].Find(Orders)!.Log.LogEndOffset);
+    }
+
+    [Fact]
+    public async Task An_overdue_takeover_tries_a_failed_copy_once_more_before_it_gives_up()
+    {
+        await using var cluster = TestCluster.Start();
+        var peer = new StartingBroker(TimeSpan.FromMinutes(1), responds: true)
+        {
+            ReportedEndOffset = 1,
+            Error = ErrorCode.OffsetOutOfRange,
+        };
+        await ElectEmptyAsync(cluster, peer);
+        await cluster.WhenAsync("broker 1 leads", () => IsFirstBrokerLeader(cluster));
+        // The first copy makes the takeover overdue.
+        Assert.Equal(3, peer.Requests);
+    }
+
+    [Fact]
+    public async Task A_takeover_does_not_wait_for_a_stopped_broker_whose_records_another_one_has()
+    {
+        await using var cluster = TestCluster.Start();
+        await LoseRecordOnFirstBrokerAsync(cluster);
+        var third = cluster.StartNode(3);
+        await cluster.WhenAsync("broker 3 has its replica", () => third.Find(Orders) is not null);
+        var peer = CreateBrokerThatStopsAfterItsReport();
+        cluster.Network.Join(2, peer);
+        cluster.Clocks[1] = peer;
+        var first = cluster.StartNode(1);
+        await cluster.WhenAsync("broker 1 leads", () => IsFirstBrokerLeader(cluster));
+        Assert.Equal(1, first.Find(Orders)!.Log.LogEndOffset);
+        Assert.Empty(first.Host.Repairs.Damage);
+    }
+
     /// <remarks>With the epoch of the takeover, the batch would make broker 2's longer log look outdated.</remarks>
     /// <param name="corrupt">The broker that has only the first of two batches, with a corrupt epoch.</param>
     [Theory]
@@ -217,6 +313,13 @@ public sealed class TakeoverWaitTests
         await cluster.WhenAsync("broker 1 leads", () => IsFirstBrokerLeader(cluster));
         Assert.InRange(peer.Requests, 3, 4);
     }
+
+    private static StartingBroker CreateBrokerThatStopsAfterItsReport() => new(TimeSpan.FromMinutes(1), responds: false)
+    {
+        ReportedEndOffset = 1,
+        MaxReports = 1,
+        Failure = () => new IOException("The connection was refused."),
+    };
 
     private static async Task AssertRecordSurvivesAsync(TestCluster cluster, StartingBroker peer)
     {
@@ -293,6 +396,7 @@ public sealed class TakeoverWaitTests
         private readonly TaskCompletionSource _asked = new(TaskCreationOptions.RunContinuationsAsynchronously);
         private long _skipped;
         private int _requests;
+        private int _reports;
 
         public Func<Exception> Failure { get; init; } = () => new TimeoutException();
 
@@ -301,8 +405,14 @@ public sealed class TakeoverWaitTests
         /// <summary>If set, requests for no records succeed at once with this log end, and are not counted.</summary>
         public long? ReportedEndOffset { get; init; }
 
+        /// <summary>How many requests get <see cref="ReportedEndOffset"/>.</summary>
+        public int MaxReports { get; init; } = int.MaxValue;
+
         /// <summary>If set, the response to the first request that is counted.</summary>
         public ErrorCode? FirstError { get; init; }
+
+        /// <summary>The response to the other requests that are counted.</summary>
+        public ErrorCode Error { get; init; } = ErrorCode.NotLeaderOrFollower;
 
         public Task Asked => _asked.Task;
 
@@ -319,7 +429,9 @@ public sealed class TakeoverWaitTests
 
         public async ValueTask<IResponseMessage?> DispatchAsync(RequestContext context, IRequestMessage request)
         {
-            if (ReportedEndOffset is { } endOffset && request is ReadReplicaRequest { Offset: < 0 })
+            if (ReportedEndOffset is { } endOffset
+                && request is ReadReplicaRequest { Offset: < 0 }
+                && Interlocked.Increment(ref _reports) <= MaxReports)
             {
                 return new ReadReplicaResponse { LogEndOffset = endOffset, Epochs = [new() { Epoch = 0 }] };
             }
@@ -343,7 +455,7 @@ public sealed class TakeoverWaitTests
                 throw Failure();
             }
 
-            return new ReadReplicaResponse { ErrorCode = ErrorCode.NotLeaderOrFollower };
+            return new ReadReplicaResponse { ErrorCode = Error };
         }
     }
 }

@@ -1,0 +1,33 @@
+namespace Milena.Replication;
+
+/// <summary>
+/// What the earlier attempts of a takeover have found. A replica can stop between its report and the copy of its
+/// records, and a later attempt would not know of them.
+/// </summary>
+/// <remarks>Not thread-safe: one attempt runs at a time.</remarks>
+internal sealed class TakeoverHistory
+{
+    /// <summary>The most advanced continuation of the local log that a peer has reported.</summary>
+    public PeerLog? BestReport { get; private set; }
+
+    /// <summary>Whether only <see cref="BestReport"/> shows that the log has lost its end, and no checkpoint.</summary>
+    public bool IsLossOnlyReported { get; set; }
+
+    /// <summary>Where the copy of the last overdue attempt has stopped; null if there was none.</summary>
+    public long? FailedCopyOffset { get; set; }
+
+    public void AddReports(IEnumerable<PeerLog> continuations)
+    {
+        foreach (var log in continuations)
+        {
+            if (BestReport is null || log.IsAtLeastAsAdvancedAs(BestReport))
+            {
+                BestReport = log;
+            }
+        }
+    }
+
+    /// <summary>Finds the best report, unless one of these logs makes it unnecessary.</summary>
+    public PeerLog? FindReportAheadOf(List<PeerLog> logs) =>
+        BestReport is { } best && !logs.Exists(log => log.IsAtLeastAsAdvancedAs(best)) ? best : null;
+}
