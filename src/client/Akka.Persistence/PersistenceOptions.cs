@@ -54,8 +54,10 @@ public sealed class PersistenceOptions
     /// </summary>
     public bool AcceptRemovedEvents { get; set; }
 
-    /// <summary>Whether the application has added types, and has not said what reads the other ones.</summary>
-    internal bool IsAkkaSerializationImplicit => _akkaSerialization is null && _byType.Count > 0;
+    /// <summary>Whether the application has left <see cref="AkkaSerialization"/> unset.</summary>
+    internal bool IsAkkaSerializationImplicit => _akkaSerialization is null;
+
+    internal bool HasAddedTypes => _byType.Count > 0;
 
     internal StoreWarnings Warnings { get; }
 

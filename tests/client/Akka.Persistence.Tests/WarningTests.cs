@@ -1,7 +1,10 @@
 using System.Runtime.Serialization;
 using System.Text.Json.Serialization;
+using Akka.Event;
+using Akka.Hosting;
 using Akka.Persistence;
 using Milena.Client;
+using Milena.Client.Akka;
 using Milena.Model;
 using Milena.Testing;
 
@@ -49,6 +52,28 @@ public sealed class WarningTests(MilenaFixture milena)
         Assert.Contains("akka-serialization", await RecoverWithWarningAsync(app), StringComparison.Ordinal);
         await using var trusting = await StartAsync(app.Topic, options => options.AkkaSerialization = true);
         await RecoverHealthyAsync(trusting);
+    }
+
+    [Theory]
+    [InlineData("", 1)]
+    [InlineData("milena.persistence.akka-serialization = on", 0)]
+    public async Task Without_added_types_the_default_serializer_is_only_logged_once(string hocon, int warningCount)
+    {
+        const string Marker = "The recovery has ended.";
+        var topic = Application.NewTopic();
+        await using var app = await Application.StartAsync(
+            topic,
+            akka => akka.AddHocon($"{Application.LogsWarnings}\n{hocon}", HoconAddMode.Prepend)
+                .WithMilenaClient(Client)
+                .WithMilenaPersistence(topic));
+        await app.WriteAsync("a", new Renamed(1), new Renamed(2));
+        var warnings = app.RecordWarnings();
+
+        await RecoverHealthyAsync(app);
+
+        app.System.Log.Warning(Marker);
+        var logged = await warnings.WhenAsync(texts => texts.Contains(Marker));
+        Assert.Equal(warningCount, logged.Count(text => text.Contains("akka-serialization", StringComparison.Ordinal)));
     }
 
     private static async Task<string> RecoverWithWarningAsync(Application app)

@@ -84,7 +84,7 @@ internal sealed class Payloads(ExtendedActorSystem system, PersistenceOptions op
 
         if (serializerId == DefaultSerializerId && options.IsAkkaSerializationImplicit)
         {
-            options.Warnings.ReportDefaultSerializer(record.Topic);
+            options.Warnings.ReportDefaultSerializer(record.Topic, options.HasAddedTypes);
         }
 
         return system.Serialization.Deserialize(
