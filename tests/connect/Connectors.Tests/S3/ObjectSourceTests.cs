@@ -90,6 +90,25 @@ public sealed class ObjectSourceTests(TestStores stores)
         Assert.Contains("'trace'", sink.Reported.GetValueOrDefault("headers"), StringComparison.Ordinal);
     }
 
+    [Fact]
+    public async Task The_source_shows_notices_once_it_restores_a_record_and_a_header()
+    {
+        var store = await stores.CreateAsync(TestStores.Google);
+        await using var sink = await store.StartSinkAsync(("flush.size", "1"), ("store.kafka.headers", "true"));
+        var source = new TestSource(store);
+        await source.ReadAsync();
+        Assert.DoesNotContain("timestamps", source.Reported);
+
+        await sink.PutAsync(Records.Of(0, Schema.String, "a"));
+        await source.ReadAsync();
+        Assert.Contains("time of the restore", source.Reported["timestamps"], StringComparison.Ordinal);
+        Assert.DoesNotContain("headers", source.Reported);
+
+        await sink.PutAsync(Records.Of(1, Schema.String, "b") with { Headers = [new("tries", Schema.Int32, 3)] });
+        await source.ReadAsync();
+        Assert.Contains("'tries', are restored as strings", source.Reported["headers"], StringComparison.Ordinal);
+    }
+
     [Theory]
     [InlineData("none")]
     [InlineData("gzip")]

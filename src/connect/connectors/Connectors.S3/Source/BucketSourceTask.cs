@@ -10,6 +10,7 @@ internal sealed class BucketSourceTask(StoreKind kind) : SourceTask
     private Bucket? _bucket;
     private ReadPlan _plan = null!;
     private OverlapCheck _overlaps = null!;
+    private RestoreNotices _notices = null!;
     private Queue<SinkObject> _pendingObjects = [];
     private IAsyncEnumerator<SourceRecord>? _records;
     private bool _isIdle;
@@ -21,6 +22,7 @@ internal sealed class BucketSourceTask(StoreKind kind) : SourceTask
         _config = config;
         _plan = new ReadPlan(_bucket, context, config);
         _overlaps = new OverlapCheck(context);
+        _notices = new RestoreNotices(context);
         return Task.CompletedTask;
     }
 
@@ -122,6 +124,7 @@ internal sealed class BucketSourceTask(StoreKind kind) : SourceTask
                 continue;
             }
 
+            _notices.ReportChanges(record);
             if (progress.HasLateRecord && !hasReportedOverlap)
             {
                 hasReportedOverlap = true;
