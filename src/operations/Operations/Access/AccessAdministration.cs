@@ -2,6 +2,7 @@ using Milena.Client;
 using Milena.Model;
 using Milena.Security.Rules;
 using QuotaKeys = Milena.Security.Quotas.QuotaKeys;
+using SecurityGaps = Milena.Security.SecurityGaps;
 
 namespace Milena.Operations.Access;
 
@@ -235,6 +236,17 @@ public static class AccessAdministration
                         + "where its nodes have this setting.");
             }
 
+            var tokens = await CountLiveTokensAsync(admin, $"User:{user}", cancellation).ConfigureAwait(false);
+            if (tokens > 0)
+            {
+                warnings.Add(
+                    $"{user} owns or has requested {tokens} delegation token{(tokens == 1 ? "" : "s")}. "
+                        + $"Deleting a user ends its tokens only on a cluster with {SecurityGaps.StrictSetting}=true. "
+                        + "On other clusters, they keep their permissions until they expire. To end them, give the "
+                        + "user a new password, and run 'milena delegation-token list' and "
+                        + "'milena delegation-token expire TOKEN' as that user. Then delete the user.");
+            }
+
             return warnings;
         }
 
@@ -258,6 +270,26 @@ public static class AccessAdministration
                 .OrderBy(quota => $"{quota.Entity}", StringComparer.Ordinal)
                 .ThenBy(quota => quota.Name, StringComparer.Ordinal)
         ];
+    }
+
+    /// <summary>Counts the unexpired delegation tokens that a principal owns or has requested.</summary>
+    /// <returns>Only the tokens that this client may see; 0 if the cluster refuses to list tokens.</returns>
+    private static async Task<int> CountLiveTokensAsync(
+        AdminClient admin, string principal, CancellationToken cancellation)
+    {
+        try
+        {
+            // Brokers also list the tokens that the principal may only renew, and expired ones until they are removed.
+            var tokens = await admin.DescribeDelegationTokensAsync([principal], cancellation).ConfigureAwait(false);
+            var now = TimeProvider.System.GetUtcNow();
+            return tokens.Where(token => token.Owner == principal || token.Requester == principal)
+                .Count(token => token.Expires > now);
+        }
+        catch (ClientException e) when (!e.IsRetriable)
+        {
+            // Tokens are turned off, or this client may not manage them. Milena and Kafka use different codes for that.
+            return 0;
+        }
     }
 
     private static AccessPolicy ParsePolicy(IReadOnlyDictionary<string, ConfigEntry> settings) => new(

@@ -1,0 +1,130 @@
+using System.Globalization;
+using Milena.Client;
+using Milena.Commands;
+using Milena.Model;
+using Milena.Operations.Access;
+using Milena.Protocol;
+using Milena.Support;
+using Milena.Testing;
+using Milena.Wire;
+
+namespace Milena.Operations.Tests.Cli;
+
+/// <summary>A node with logins, ACLs and delegation tokens. Its super user is "admin".</summary>
+public sealed class TokenCluster() : MilenaFixture(new TestBrokerOptions
+{
+    Settings = new Dictionary<string, string>
+    {
+        ["listener.security.protocol.map"] = "PLAINTEXT:SASL_PLAINTEXT",
+        ["milena.add-scram"] = $"SCRAM-SHA-512=[name=admin,password={Password}]",
+        ["sasl.mechanism.inter.broker.protocol"] = "SCRAM-SHA-512",
+        ["sasl.jaas.config"] = $"ScramLoginModule required username=\"admin\" password=\"{Password}\";",
+        ["authorizer.class.name"] = "org.apache.kafka.metadata.authorizer.StandardAuthorizer",
+        ["super.users"] = "User:admin;User:ANONYMOUS",
+        ["delegation.token.secret.key"] = "the key of the tests",
+    },
+})
+{
+    public const string Password = "wonderland";
+}
+
+public sealed class DelegationTokenCommandTests(TokenCluster cluster) : IClassFixture<TokenCluster>, IDisposable
+{
+    private readonly string _configFile = Path.GetTempFileName();
+
+    public void Dispose() => File.Delete(_configFile);
+
+    [Fact]
+    public async Task Deleting_a_user_warns_of_its_live_tokens_and_the_advice_ends_them()
+    {
+        await AddUsersAsync("alice", "bob");
+        var token = await CreateTokenAsync("alice");
+        await CreateTokenAsync("alice", lifetime: TimeSpan.FromMilliseconds(1));
+        await CreateTokenAsync("bob", renewer: "User:alice");
+
+        var unconfirmed = await RunAsync("admin", "user", "delete", "alice");
+        var deleted = await RunAsync("admin", "user", "delete", "alice", "--yes");
+
+        Assert.Equal((ExitCodes.Usage, ExitCodes.Success), (unconfirmed.ExitCode, deleted.ExitCode));
+        Assert.StartsWith("milena: alice owns or has requested 1 delegation token. ", deleted.Errors);
+        Assert.Contains("only on a cluster with milena.security.strict=true", deleted.Errors);
+        Assert.StartsWith(deleted.Errors.TrimEnd(), unconfirmed.Errors);
+
+        await AddUsersAsync("alice");
+        Assert.Contains(token.Id, (await RunAsync("alice", "delegation-token", "list")).Succeeded());
+        (await RunAsync("alice", "delegation-token", "expire", "--yes", "--", token.Id)).Succeeded();
+        (await RunAsync("admin", "user", "delete", "alice", "--yes")).Succeeded();
+    }
+
+    [Fact]
+    public async Task Deleting_a_user_warns_of_the_tokens_that_it_has_requested_for_others()
+    {
+        var port = int.Parse(cluster.Broker.BootstrapServers.Split(':')[^1], CultureInfo.InvariantCulture);
+        using var client = new WireClient("127.0.0.1", port, Wait.Timeout);
+        await SaslClient.LogInAsync(
+            new SaslOptions { User = "admin", Password = TokenCluster.Password },
+            (step, message) => Task.FromResult(client.Ask(step, 1, message)!),
+            CancellationToken.None);
+        var request = new CreateDelegationTokenRequest { OwnerPrincipalType = "User", OwnerPrincipalName = "job" };
+        var response = (CreateDelegationTokenResponse)client.Ask(ApiKey.CreateDelegationToken, 3, request)!;
+        Assert.Equal(ErrorCode.None, response.ErrorCode);
+        await cluster.Broker.WaitForMetadataAsync(Wait.Token());
+
+        var run = await RunAsync("admin", "user", "delete", "admin");
+
+        Assert.Contains("admin owns or has requested 1 delegation token. ", run.Errors);
+    }
+
+    [Fact]
+    public async Task A_client_that_may_not_list_the_tokens_deletes_a_user_without_the_warning()
+    {
+        await AddUsersAsync("carol", "operator");
+        await CreateTokenAsync("carol");
+        var anonymous = cluster.Broker.Client.Admin;
+        AclRule rule = new(AclResourceType.Cluster, "kafka-cluster", "User:operator", AclOperation.Alter);
+        (await anonymous.CreateAclsAsync([rule])).ThrowIfFailed();
+        await cluster.Broker.WaitForMetadataAsync(Wait.Token());
+
+        Assert.Equal([], await anonymous.WarnOfDeletingAsync("carol"));
+        (await RunAsync("operator", "user", "delete", "carol", "--yes")).Succeeded();
+    }
+
+    private async Task AddUsersAsync(params string[] users)
+    {
+        foreach (var user in users)
+        {
+            await cluster.Broker.Client.Admin.SetPasswordAsync(user, TokenCluster.Password);
+        }
+
+        await cluster.Broker.WaitForMetadataAsync(Wait.Token());
+    }
+
+    private async Task<DelegationToken> CreateTokenAsync(
+        string owner, string? renewer = null, TimeSpan? lifetime = null)
+    {
+        var login = new SaslOptions { User = owner, Password = TokenCluster.Password };
+        await using var client = MilenaClient.Connect(
+            cluster.Broker.BootstrapServers, new ClientOptions { Security = new() { Sasl = login } });
+        var token = await client.Admin.CreateDelegationTokenAsync(renewer is null ? [] : [renewer], lifetime);
+        await cluster.Broker.WaitForMetadataAsync(Wait.Token());
+        return token;
+    }
+
+    private Task<Run> RunAsync(string user, params string[] arguments) =>
+        RunWithLoginAsync($"username=\"{user}\" password=\"{TokenCluster.Password}\"", arguments);
+
+    private async Task<Run> RunWithLoginAsync(string login, params string[] arguments)
+    {
+        await File.WriteAllLinesAsync(
+            _configFile,
+            [
+                $"bootstrap.servers={cluster.Broker.BootstrapServers}",
+                "security.protocol=SASL_PLAINTEXT",
+                "sasl.mechanism=SCRAM-SHA-512",
+                $"sasl.jaas.config=ScramLoginModule required {login};",
+            ]);
+        var run = await Run.OfAsync([.. arguments[..2], "--config", _configFile, .. arguments[2..]]);
+        await cluster.Broker.WaitForMetadataAsync(Wait.Token());
+        return run;
+    }
+}
