@@ -81,6 +81,12 @@ internal static class ErrorText
             or ErrorCode.ClusterAuthorizationFailed => "you may not do that",
         ErrorCode.NotController or ErrorCode.LeaderNotAvailable or ErrorCode.CoordinatorNotAvailable =>
             "the cluster has no leader for it at the moment. Try again",
+        ErrorCode.DelegationTokenOwnerMismatch =>
+            "only its owner, its requester and its renewers may do that, and a super user may not. "
+                + "Log in as one of them with --config",
+        ErrorCode.DelegationTokenRequestNotAllowed =>
+            "anonymous clients and token holders cannot manage tokens, and a client with OAuth groups cannot create "
+                + "its own. Log in with a password or a certificate, by --config",
         _ => null,
     };
 }

@@ -1,5 +1,6 @@
 using System.CommandLine;
 using Milena.Client;
+using Milena.Model;
 
 namespace Milena.Cli.Access;
 
@@ -26,7 +27,8 @@ internal static class DelegationTokenCommands
         return new ClusterCommand("create", "create a delegation token for your user", async session =>
         {
             string[] principals = [.. session.Get(renewers)!.Select(ToPrincipal)];
-            var token = await session.Admin.CreateDelegationTokenAsync(principals).ConfigureAwait(false);
+            var token = await ExplainDisabledTokensAsync(session.Admin.CreateDelegationTokenAsync(principals))
+                .ConfigureAwait(false);
             session.Output.WriteDetails(
                 ("token", token.Id),
                 ("hmac", Convert.ToBase64String(token.Hmac.Span)),
@@ -39,7 +41,7 @@ internal static class DelegationTokenCommands
     private static ClusterCommand CreateListCommand() =>
         new("list", "list the delegation tokens that you may see", async session =>
             session.Output.WriteRows(
-                await session.Admin.DescribeDelegationTokensAsync().ConfigureAwait(false),
+                await ListTokensAsync(session).ConfigureAwait(false),
                 "There are no tokens.",
                 new("token", token => token.Id),
                 new("owner", token => token.Owner),
@@ -77,10 +79,32 @@ internal static class DelegationTokenCommands
     /// <summary>Requests name a token by its secret. Looking it up keeps the secret off the command line.</summary>
     private static async Task<DelegationToken> FindTokenAsync(Session session, string id)
     {
-        var tokens = await session.Admin.DescribeDelegationTokensAsync().ConfigureAwait(false);
+        var tokens = await ListTokensAsync(session).ConfigureAwait(false);
         return tokens.FirstOrDefault(token => token.Id == id)
             ?? throw new CommandException(
                 $"There is no token '{id}' that you may see. 'milena delegation-token list' shows them.",
                 ExitCodes.Failure);
+    }
+
+    private static Task<IReadOnlyList<DelegationToken>> ListTokensAsync(Session session) =>
+        ExplainDisabledTokensAsync(session.Admin.DescribeDelegationTokensAsync());
+
+    /// <summary>
+    /// A Milena broker without the secret key does not serve the token APIs. Kafka returns an error code instead, and
+    /// so does a Milena broker that has the key while another one lacks it.
+    /// </summary>
+    private static async Task<T> ExplainDisabledTokensAsync<T>(Task<T> call)
+    {
+        try
+        {
+            return await call.ConfigureAwait(false);
+        }
+        catch (ClientException e) when (e.Code is ErrorCode.UnsupportedVersion or ErrorCode.DelegationTokenAuthDisabled)
+        {
+            throw new CommandException(
+                "A broker has delegation tokens turned off, or is too old for them. To turn them on, set "
+                    + "delegation.token.secret.key to the same random text on all nodes, and restart one at a time.",
+                ExitCodes.Failure);
+        }
     }
 }

@@ -21,6 +21,18 @@ public sealed class AccessCommandTests(MilenaFixture milena) : CommandTest(milen
         Assert.Equal(ExitCodes.Failure, (await RunAsync("user", "delete", user, "--yes")).ExitCode);
     }
 
+    [Theory]
+    [InlineData("create")]
+    [InlineData("list")]
+    [InlineData("renew", "some-token")]
+    [InlineData("expire", "some-token", "--yes")]
+    public async Task A_token_command_names_the_setting_that_turns_tokens_on(params string[] command)
+    {
+        var run = await RunAsync(["delegation-token", .. command]);
+        Assert.Equal(ExitCodes.Failure, run.ExitCode);
+        Assert.Contains("To turn them on, set delegation.token.secret.key ", run.Errors);
+    }
+
     [Fact]
     public async Task A_password_comes_from_a_file_where_there_is_no_terminal()
     {

@@ -89,6 +89,36 @@ public sealed class DelegationTokenCommandTests(TokenCluster cluster) : IClassFi
         (await RunAsync("operator", "user", "delete", "carol", "--yes")).Succeeded();
     }
 
+    [Theory]
+    [InlineData("renew")]
+    [InlineData("expire", "--yes")]
+    public async Task A_super_user_is_told_who_may_renew_or_end_a_token(params string[] command)
+    {
+        await AddUsersAsync("dave");
+        var token = await CreateTokenAsync("dave");
+
+        var run = await RunAsync("admin", ["delegation-token", .. command, "--", token.Id]);
+
+        Assert.Equal(ExitCodes.Failure, run.ExitCode);
+        Assert.Contains("token: only its owner, its requester and its renewers may do that", run.Errors);
+    }
+
+    [Theory]
+    [InlineData("create")]
+    [InlineData("list")]
+    public async Task A_token_holder_is_told_that_it_cannot_manage_tokens(string command)
+    {
+        await AddUsersAsync("erin");
+        var token = await CreateTokenAsync("erin");
+        var hmac = Convert.ToBase64String(token.Hmac.Span);
+        var login = $"username=\"{token.Id}\" password=\"{hmac}\" tokenauth=\"true\"";
+
+        var run = await RunWithLoginAsync(login, "delegation-token", command);
+
+        Assert.Equal(ExitCodes.Failure, run.ExitCode);
+        Assert.Contains(": anonymous clients and token holders cannot manage tokens", run.Errors);
+    }
+
     private async Task AddUsersAsync(params string[] users)
     {
         foreach (var user in users)
