@@ -20,7 +20,9 @@ internal static partial class HelpText
         var width = rows.Max(row => row.Name.Length);
         var notes = command.Notes is null ? "" : $" {command.Notes}";
         var service = command.Shared.Service;
-        var unreachable = service is null ? "no broker responds" : $"the {service.Name} does not respond";
+        var unreachable = service is null
+            ? "no broker responds or the login is refused"
+            : $"the {service.Name} does not respond";
         List<string> parts =
         [
             $"usage: {CommandTree.Program} {NameOf(command)}{arguments} [options]",

@@ -99,6 +99,8 @@ public sealed class AuthenticatedClusterTests(ClosedCluster cluster) : IClassFix
             run.Errors,
             StringComparison.Ordinal);
         Assert.DoesNotContain("milena start", run.Errors, StringComparison.Ordinal);
+        var help = (await Run.OfAsync(["topic", "list", "--help"])).Succeeded();
+        Assert.Contains($"{run.ExitCode} no broker responds or the login is refused.", help, StringComparison.Ordinal);
     }
 
     [Fact]
