@@ -70,7 +70,8 @@ internal sealed class VersionHazards(SchemaReader reader)
             return false;
         }
 
-        var mayChangeUnits = state.VersionsOf(subject).Count > 1 && MayHaveUnits(latest);
+        var mayChangeUnits = latest.Type == SchemaTypes.Avro
+            && state.LiveVersionsOf(subject).Any(old => old.Version < latest.Version && MayHaveUnits(old));
 
         // Imported versions raise their alerts at their source.
         var mayHaveHazards = latest.RuleSet is not null || mayChangeUnits;
@@ -157,7 +158,7 @@ internal sealed class VersionHazards(SchemaReader reader)
     private IEnumerable<ServiceWarning> FindChangedUnits(
         RegistryState state, SchemaVersion latest, IEnumerable<SchemaVersion> older) =>
         from old in older
-        where MayHaveUnits(latest)
+        where MayHaveUnits(old)
         let changes = AvroUnitChanges.Describe(reader.TryRead(state, old), reader.TryRead(state, latest))
         where changes is not null
         select new ServiceWarning(

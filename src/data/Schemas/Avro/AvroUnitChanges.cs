@@ -4,6 +4,9 @@ namespace Milena.Schemas;
 /// Finds the fields whose logical type or scale differs between two Avro schemas. Schema resolution ignores both, so
 /// such schemas are compatible although the same bytes mean another value.
 /// </summary>
+/// <remarks>
+/// Removing a unit counts as a change, because a later version could add another unit. Adding one does not count.
+/// </remarks>
 internal static class AvroUnitChanges
 {
     /// <summary>The sentence that follows a description of changes.</summary>
@@ -48,6 +51,10 @@ internal static class AvroUnitChanges
             {
                 yield return $"{pair.Field} from {oldUnit} to {newUnit}";
             }
+            else if (newUnit is null && LosesUnit(pair))
+            {
+                yield return $"{pair.Field} from {oldUnit} to plain {pair.Newer.BranchName}";
+            }
 
             foreach (var part in PairParts(pair).Take(MaxComparedPairs))
             {
@@ -58,6 +65,19 @@ internal static class AvroUnitChanges
 
     private static string? DescribeUnit(AvroType type) =>
         type.LogicalType == "decimal" ? $"decimal with scale {type.NumberOf("scale") ?? 0}" : type.LogicalType;
+
+    /// <summary>
+    /// Whether the older type is a date, time or decimal whose raw value the newer type takes over. Other logical
+    /// types, such as uuid, have no unit. Avro ignores a logical type on the wrong type, such as a date on a string.
+    /// </summary>
+    private static bool LosesUnit(Pair pair) => pair.Older.Kind switch
+    {
+        AvroKind.Int or AvroKind.Long => AvroLogicalText.GetNanosecondsPerUnit(pair.Older) > 0
+            && pair.Newer.Kind is AvroKind.Int or AvroKind.Long or AvroKind.Float or AvroKind.Double,
+        AvroKind.Bytes or AvroKind.Fixed => pair.Older.LogicalType == "decimal"
+            && pair.Newer.Kind is AvroKind.Bytes or AvroKind.Fixed or AvroKind.String,
+        _ => false,
+    };
 
     private static IEnumerable<Pair> PairParts(Pair pair)
     {

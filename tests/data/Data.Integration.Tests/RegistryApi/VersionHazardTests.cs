@@ -63,6 +63,21 @@ public sealed class VersionHazardTests(MilenaFixture milena) : IClassFixture<Mil
     }
 
     [Fact]
+    public async Task Removing_the_only_logical_type_of_a_schema_is_a_warning_until_it_is_accepted()
+    {
+        await using var registry = await StartAsync(milena.Broker);
+        await registry.RegisterAsync("sales-value", CreateSale(scale: 2));
+        await registry.RegisterAsync(
+            "sales-value", """{"type": "record", "name": "Sale", "fields": [{"name": "price", "type": "bytes"}]}""");
+
+        Assert.StartsWith(
+            "Version 2 of the subject 'sales-value' changes Sale.price from decimal with scale 2 to plain bytes.",
+            Assert.Single(await ListAsync(registry)));
+        await registry.PutAsync("/config/sales-value", new JsonObject { ["acceptedVersion"] = 2 });
+        Assert.Empty(await ListAsync(registry));
+    }
+
+    [Fact]
     public void Many_subjects_are_checked_in_portions_and_only_once()
     {
         var state = new RegistryState();
