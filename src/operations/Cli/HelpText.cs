@@ -21,7 +21,7 @@ internal static partial class HelpText
         var notes = command.Notes is null ? "" : $" {command.Notes}";
         var service = command.Shared.Service;
         var unreachable = service is null
-            ? "no broker responds or the login is refused"
+            ? "no broker responds or accepts the login"
             : $"the {service.Name} does not respond";
         List<string> parts =
         [

@@ -100,7 +100,7 @@ public sealed class AuthenticatedClusterTests(ClosedCluster cluster) : IClassFix
             StringComparison.Ordinal);
         Assert.DoesNotContain("milena start", run.Errors, StringComparison.Ordinal);
         var help = (await Run.OfAsync(["topic", "list", "--help"])).Succeeded();
-        Assert.Contains($"{run.ExitCode} no broker responds or the login is refused.", help, StringComparison.Ordinal);
+        Assert.Contains($"{run.ExitCode} no broker responds or accepts the login.", help, StringComparison.Ordinal);
     }
 
     [Fact]
