@@ -96,9 +96,14 @@ internal sealed class RepairAttempt(
             return false;
         }
 
-        var waitsForAbsent = MustWaitForAbsentPeers(peers, takeoverOptions);
+        // A report is no reason to wait for all peers once its records are within reach.
+        if (takeoverOptions.History.IsLossOnlyReported && takeoverOptions.History.FindReportAheadOf(peers) is null)
+        {
+            takeoverOptions = takeoverOptions with { WaitsForAll = false };
+        }
+
         var unreadPeers = responses.Where(response => response.Log is null);
-        var lacksResponse = unreadPeers.Any(response => waitsForAbsent || !response.IsAbsent);
+        var lacksResponse = unreadPeers.Any(response => takeoverOptions.WaitsForAll || !response.IsAbsent);
         if (lacksResponse && !MayStopWaitingForPeers(takeoverOptions))
         {
             return false;
@@ -171,14 +176,6 @@ internal sealed class RepairAttempt(
             .ConfigureAwait(false);
     }
 
-    /// <remarks>A report is no reason to wait for other peers once the reported records are within reach.</remarks>
-    private static bool MustWaitForAbsentPeers(List<PeerLog> peers, Takeover takeoverOptions)
-    {
-        var history = takeoverOptions.History;
-        var hasFoundLostRecords = history.IsLossOnlyReported && history.FindReportAheadOf(peers) is null;
-        return takeoverOptions.WaitsForAll && !hasFoundLostRecords;
-    }
-
     /// <remarks>The result must not be kept across a read, which can show that a peer is starting.</remarks>
     private bool MayStopWaitingForPeers(Takeover takeoverOptions)
     {
@@ -196,6 +193,8 @@ internal sealed class RepairAttempt(
             .OrderByDescending(peer => peer.LastEpoch)
             .ThenByDescending(peer => peer.EndOffset)
             .ToList();
+        // The correction of a corrupt epoch may have turned further reports into continuations.
+        takeoverOptions.History.AddReports(peersAhead);
         var initialEnd = _log.LogEndOffset;
         var expectedEnd = _log.ExpectedEndOffset;
         foreach (var peer in peersAhead.TakeWhile(peer => peer.LastEpoch == peersAhead[0].LastEpoch))
@@ -228,6 +227,13 @@ internal sealed class RepairAttempt(
     /// </summary>
     private async Task<bool> TrySkipLostOffsetsAsync(PeerResponse[] responses, Takeover takeoverOptions)
     {
+        // A shorter log of a later epoch has replaced the reported records, so they were never committed.
+        if (takeoverOptions.History is { IsLossOnlyReported: true, BestReport: { } best }
+            && _log.LogEndOffset >= best.EndOffset)
+        {
+            return true;
+        }
+
         // Records that no other replica has were never committed, unless min.insync.replicas is 1 or all replicas lost
         // them in a power failure.
         var wasUncommitted = CanProveUncommitted(responses) && !_log.HasLostCommittedEnd;

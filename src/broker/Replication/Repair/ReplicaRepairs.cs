@@ -221,7 +221,8 @@ public sealed class ReplicaRepairs : IDisposable
             return null;
         }
 
-        return new DamagedRange(end, expectedEnd, $"the files in {log.Folder} end early or are gone");
+        var reason = $"the log in {log.Folder} ends before records that it or another replica has had";
+        return new DamagedRange(end, expectedEnd, reason);
     }
 
     private void ReportLossOnce(Replica replica, long offset, string reason, DamageKind kind)

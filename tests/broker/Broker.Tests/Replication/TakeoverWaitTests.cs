@@ -200,6 +200,39 @@ public sealed class TakeoverWaitTests
     }
 
     [Fact]
+    public async Task A_takeover_that_waits_for_reported_records_ends_although_the_third_broker_is_frozen()
+    {
+        await using var cluster = TestCluster.Start();
+        await LoseRecordOnFirstBrokerAsync(cluster);
+        var frozen = new StartingBroker(TimeSpan.FromMinutes(4), responds: false);
+        cluster.Network.Join(2, CreateBrokerThatStopsAfterItsReport());
+        cluster.Network.Join(3, frozen);
+        cluster.Clocks[1] = frozen;
+        var first = cluster.StartNode(1);
+        await cluster.WhenAsync("broker 1 reports the missing record", () => first.Host.Repairs.Damage.Any());
+        cluster.StartNode(2);
+        await cluster.WhenAsync("broker 1 leads", () => IsFirstBrokerLeader(cluster));
+        Assert.Equal(1, first.Find(Orders)!.Log.LogEndOffset);
+    }
+
+    [Fact]
+    public async Task A_takeover_skips_no_offsets_for_a_reported_tail_that_a_later_epoch_has_replaced()
+    {
+        await using var cluster = TestCluster.Start();
+        await cluster.WaitUntilInSyncAsync(Orders);
+        cluster.Controller.Elect(Orders, 1);
+        await cluster.WaitUntilInSyncAsync(Orders);
+        // Broker 2 reports five records of epoch 0, but broker 3 has one of epoch 1.
+        await ElectEmptyAsync(cluster, CreateBrokerThatStopsAfterItsReport(endOffset: 5));
+        var first = cluster.Nodes[1];
+        await cluster.WhenAsync("broker 1 reports the missing records", () => first.Host.Repairs.Damage.Any());
+        cluster.StartNode(3);
+        await cluster.WhenAsync("broker 1 leads", () => IsFirstBrokerLeader(cluster));
+        Assert.Equal(1, first.Find(Orders)!.Log.LogEndOffset);
+        Assert.Empty(first.Host.Repairs.Damage);
+    }
+
+    [Fact]
     public async Task An_unclean_takeover_gives_up_the_records_of_a_stopped_broker()
     {
         await using var cluster = TestCluster.Start(settings: ("unclean.leader.election.enable", "true"));
@@ -314,12 +347,13 @@ public sealed class TakeoverWaitTests
         Assert.InRange(peer.Requests, 3, 4);
     }
 
-    private static StartingBroker CreateBrokerThatStopsAfterItsReport() => new(TimeSpan.FromMinutes(1), responds: false)
-    {
-        ReportedEndOffset = 1,
-        MaxReports = 1,
-        Failure = () => new IOException("The connection was refused."),
-    };
+    private static StartingBroker CreateBrokerThatStopsAfterItsReport(long endOffset = 1) =>
+        new(TimeSpan.FromMinutes(1), responds: false)
+        {
+            ReportedEndOffset = endOffset,
+            MaxReports = 1,
+            Failure = () => new IOException("The connection was refused."),
+        };
 
     private static async Task AssertRecordSurvivesAsync(TestCluster cluster, StartingBroker peer)
     {
