@@ -96,8 +96,10 @@ internal sealed class RepairAttempt(
             return false;
         }
 
-        // A report is no reason to wait for all peers once its records are within reach.
-        if (takeoverOptions.History.IsLossOnlyReported && takeoverOptions.History.FindReportAheadOf(peers) is null)
+        // A report is no reason to wait for all peers once its records are within reach. But they must be copied.
+        var copyOptions = takeoverOptions;
+        var history = takeoverOptions.History;
+        if (history.IsLossOnlyReported(_log) && history.FindReportAheadOf(peers) is null)
         {
             takeoverOptions = takeoverOptions with { WaitsForAll = false };
         }
@@ -126,7 +128,7 @@ internal sealed class RepairAttempt(
             }
         }
 
-        if (!await TryCopyFromMostAdvancedAsync(peers, takeoverOptions).ConfigureAwait(false))
+        if (!await TryCopyFromMostAdvancedAsync(peers, copyOptions).ConfigureAwait(false))
         {
             return false;
         }
@@ -171,7 +173,11 @@ internal sealed class RepairAttempt(
     /// </summary>
     private async Task StoreReportedEndAsync(PeerLog report, Takeover takeoverOptions)
     {
-        takeoverOptions.History.IsLossOnlyReported |= ReplicaRepairs.FindLostEnd(_log) is null;
+        if (ReplicaRepairs.FindLostEnd(_log) is null || takeoverOptions.History.IsLossOnlyReported(_log))
+        {
+            takeoverOptions.History.StoredEndOffset = report.EndOffset;
+        }
+
         await TryChangeLogAsync(log => log.MarkIncomplete(report.EndOffset), takeoverOptions.LeaderEpoch)
             .ConfigureAwait(false);
     }
@@ -228,8 +234,8 @@ internal sealed class RepairAttempt(
     private async Task<bool> TrySkipLostOffsetsAsync(PeerResponse[] responses, Takeover takeoverOptions)
     {
         // A shorter log of a later epoch has replaced the reported records, so they were never committed.
-        if (takeoverOptions.History is { IsLossOnlyReported: true, BestReport: { } best }
-            && _log.LogEndOffset >= best.EndOffset)
+        var history = takeoverOptions.History;
+        if (history.IsLossOnlyReported(_log) && _log.LogEndOffset >= history.BestReport?.EndOffset)
         {
             return true;
         }

@@ -1,3 +1,5 @@
+using Milena.Storage;
+
 namespace Milena.Replication;
 
 /// <summary>
@@ -10,11 +12,14 @@ internal sealed class TakeoverHistory
     /// <summary>The most advanced continuation of the local log that a peer has reported.</summary>
     public PeerLog? BestReport { get; private set; }
 
-    /// <summary>Whether only <see cref="BestReport"/> shows that the log has lost its end, and no checkpoint.</summary>
-    public bool IsLossOnlyReported { get; set; }
+    /// <summary>The reported end that the log was made to expect while it knew of no other loss.</summary>
+    public long? StoredEndOffset { get; set; }
 
     /// <summary>Where the copy of the last overdue attempt has stopped; null if there was none.</summary>
     public long? FailedCopyOffset { get; set; }
+
+    /// <summary>Whether nothing but a peer's report makes the log expect its end.</summary>
+    public bool IsLossOnlyReported(Log log) => log.ExpectedEndOffset == StoredEndOffset;
 
     public void AddReports(IEnumerable<PeerLog> continuations)
     {

@@ -233,6 +233,28 @@ public sealed class TakeoverWaitTests
     }
 
     [Fact]
+    public async Task A_takeover_that_waits_for_reported_records_does_not_give_up_a_failed_copy()
+    {
+        await using var cluster = TestCluster.Start();
+        await ElectEmptyAsync(cluster, CreateBrokerThatStopsAfterItsReport());
+        await cluster.WhenAsync(
+            "broker 1 reports the missing record", () => cluster.Nodes[1].Host.Repairs.Damage.Any());
+        var damaged = new StartingBroker(TimeSpan.Zero, responds: true)
+        {
+            ReportedEndOffset = 1,
+            Error = ErrorCode.CorruptMessage,
+        };
+        cluster.Network.Join(2, damaged);
+        await cluster.WhenAsync(
+            "three copies have failed, or broker 1 leads",
+            () => damaged.Requests >= 3 || IsFirstBrokerLeader(cluster));
+        cluster.StartNode(3);
+        await cluster.WhenAsync("broker 1 leads", () => IsFirstBrokerLeader(cluster));
+        Assert.NotEmpty(TestCluster.ReadLogBytes(cluster.Nodes[1].Find(Orders)!));
+        Assert.Empty(cluster.Nodes[1].Host.Repairs.Damage);
+    }
+
+    [Fact]
     public async Task An_unclean_takeover_gives_up_the_records_of_a_stopped_broker()
     {
         await using var cluster = TestCluster.Start(settings: ("unclean.leader.election.enable", "true"));
