@@ -63,6 +63,15 @@ public sealed class TrinoServer : IDisposable
     /// <exception cref="InvalidOperationException">The statement has failed.</exception>
     public async Task<List<string>> QueryAsync(string statement)
     {
+        // Trino reports that it has started before it has discovered its own node. Until then, it runs nothing.
+        var rows = await Wait.UntilAsync(
+            () => QueryIfNodeIsKnownAsync(statement), result => result is not null, _ => "Trino knows no node.");
+        return rows!;
+    }
+
+    /// <returns>Null if Trino knows no node that could run the statement.</returns>
+    private async Task<List<string>?> QueryIfNodeIsKnownAsync(string statement)
+    {
         using var content = new StringContent(statement);
         using var accepted = await _http.PostAsync(new Uri("/v1/statement", UriKind.Relative), content);
         var page = JsonNode.Parse(await accepted.EnsureSuccessStatusCode().Content.ReadAsStringAsync())!;
@@ -71,6 +80,11 @@ public sealed class TrinoServer : IDisposable
         {
             page = JsonNode.Parse(await _http.GetStringAsync(new Uri(next)))!;
             rows.AddRange(page["data"]?.AsArray().Select(row => row!.ToJsonString()) ?? []);
+        }
+
+        if ((string?)page["error"]?["errorName"] == "NO_NODES_AVAILABLE")
+        {
+            return null;
         }
 
         if (page["error"] is { } error)
