@@ -86,7 +86,7 @@ internal static class ErrorText
                 + "Log in as one of them with --config",
         ErrorCode.DelegationTokenRequestNotAllowed =>
             "anonymous clients and token holders cannot manage tokens, and a client with OAuth groups cannot create "
-                + "its own. Log in with a password or a certificate, by --config",
+                + "its own. Log in with a current password or a certificate, by --config",
         _ => null,
     };
 }

@@ -53,6 +53,21 @@ public static class TokenHandlers
         return !usesToken && IsUser(principal.Type) && principal.Name != Principal.Anonymous.Name;
     }
 
+    /// <summary>
+    /// A connection outlives its password, and a token's secret would outlive the connection. So only a client whose
+    /// password is still valid gets a secret. Any other client is disconnected, and has to log in again.
+    /// </summary>
+    internal static async ValueTask<bool> ConfirmPasswordOrCloseAsync(RequestContext context)
+    {
+        if (context.Connection.Login is not { } login || await login.IsPasswordValidAsync())
+        {
+            return true;
+        }
+
+        context.CloseReason = "it requests delegation tokens, and its password is no longer accepted";
+        return false;
+    }
+
     internal static bool IsUser(string? type) => type == Principal.Anonymous.Type;
 
     /// <summary>Finds a token by its HMAC, and checks that the client may renew or expire it.</summary>
@@ -125,7 +140,7 @@ internal sealed class CreateDelegationTokenHandler(BrokerContext broker, Delegat
         var error = ValidateRequest(context, owner, forwarded);
         if (error == ErrorCode.None)
         {
-            (response, error) = await ControllerCalls.RequestAsync(broker, forwarded, timeoutMs: 0);
+            (response, error) = await CreateTokenAsync(context, forwarded);
         }
 
         response ??= new CreateDelegationTokenResponse { ErrorCode = error };
@@ -139,6 +154,41 @@ internal sealed class CreateDelegationTokenHandler(BrokerContext broker, Delegat
         }
 
         return response;
+    }
+
+    private async Task<(CreateDelegationTokenResponse? Response, ErrorCode Error)> CreateTokenAsync(
+        RequestContext context, CreateDelegationTokenRequest forwarded)
+    {
+        if (!await TokenHandlers.ConfirmPasswordOrCloseAsync(context))
+        {
+            return (null, ErrorCode.DelegationTokenRequestNotAllowed);
+        }
+
+        var (response, error) = await ControllerCalls.RequestAsync(broker, forwarded, timeoutMs: 0);
+        if (response is not { ErrorCode: ErrorCode.None })
+        {
+            return (response, error);
+        }
+
+        // The controller may have deleted the user just before it created the token. This broker has applied both by
+        // now, because a response arrives only after the earlier decisions.
+        if (await TokenHandlers.ConfirmPasswordOrCloseAsync(context))
+        {
+            return (response, ErrorCode.None);
+        }
+
+        var removal = new ExpireDelegationTokenRequest
+        {
+            Hmac = Encoding.UTF8.GetBytes(response.TokenId),
+            ExpiryTimePeriodMs = -1,
+        };
+        var (_, removalError) = await ControllerCalls.RequestAsync(broker, removal, timeoutMs: 0);
+        if (removalError != ErrorCode.None)
+        {
+            context.CloseReason += $". Its token {response.TokenId} may not have been removed ({removalError})";
+        }
+
+        return (null, ErrorCode.DelegationTokenRequestNotAllowed);
     }
 
     private static ErrorCode ValidateRequest(
@@ -217,21 +267,22 @@ internal sealed class DescribeDelegationTokenHandler(BrokerContext broker, Deleg
         ApiKey.DescribeDelegationToken, new(1, 3),
         [new(Operation.Describe, ResourceType.DelegationToken), new(Operation.DescribeTokens, ResourceType.User)])
 {
-    protected override ValueTask<IResponseMessage?> HandleAsync(
+    protected override async ValueTask<IResponseMessage?> HandleAsync(
         RequestContext context, DescribeDelegationTokenRequest request)
     {
-        if (!TokenHandlers.MayRequestTokens(context))
+        // Read before the check, so that the response has no token that was created after the password ended.
+        var issuedTokens = broker.Image.Access.Tokens;
+        if (!TokenHandlers.MayRequestTokens(context) || !await TokenHandlers.ConfirmPasswordOrCloseAsync(context))
         {
-            return ResponseTo(
-                new DescribeDelegationTokenResponse { ErrorCode = ErrorCode.DelegationTokenRequestNotAllowed });
+            return new DescribeDelegationTokenResponse { ErrorCode = ErrorCode.DelegationTokenRequestNotAllowed };
         }
 
         var client = context.Connection.Principal.ToString();
         var owners = request.Owners?.Select(owner => $"{owner.PrincipalType}:{owner.PrincipalName}").ToHashSet();
-        var visibleTokens = broker.Image.Access.Tokens.Values
+        var visibleTokens = issuedTokens.Values
             .Where(token => MatchesOwners(token, owners) && CanDescribeToken(context, client, token))
             .OrderBy(token => token.IssueMs);
-        return ResponseTo(new DescribeDelegationTokenResponse { Tokens = [.. visibleTokens.Select(DescribeToken)] });
+        return new DescribeDelegationTokenResponse { Tokens = [.. visibleTokens.Select(DescribeToken)] };
     }
 
     private static bool MatchesOwners(IssuedToken token, HashSet<string>? owners) =>

@@ -79,6 +79,9 @@ internal sealed class LoginMechanisms(
     /// <summary>Whether tokens must be signed, must not name a local user, and must have a verified address.</summary>
     public bool HasStrictTokens { get; init; }
 
+    /// <inheritdoc cref="LoginSettings.RechecksPasswords"/>
+    public bool RechecksPasswords { get; init; }
+
     /// <summary>The names for which <see cref="IsLocalUser"/> holds on a broker.</summary>
     public IEnumerable<string> LocalUsers => ConfiguredUsers.Union(metadata.Current.Access.Users.Keys);
 

@@ -99,6 +99,7 @@ internal sealed class KafkaPortsService(
             Directory = directory,
             Settings = configuration.Kafka,
             HasStrictTokens = configuration.IsStrict,
+            RechecksPasswords = configuration.IsStrict,
             Delegated = TokenHandlers.TokensOf(broker),
         };
 

@@ -29,6 +29,7 @@ public sealed class ClientLogin
     private IExchange? _exchange;
     private long _loggedInAt;
     private TimeSpan? _lifetime;
+    private volatile Func<CancellationToken, ValueTask<bool>>? _recheckPasswordAsync;
     private volatile bool _isDone;
     private volatile bool _isDelegated;
     private volatile bool _takesBareTokens;
@@ -75,6 +76,11 @@ public sealed class ClientLogin
 
         return null;
     }
+
+    /// <returns>
+    /// False if the listener rechecks passwords, and the client's last password is no longer accepted.
+    /// </returns>
+    public ValueTask<bool> IsPasswordValidAsync() => _recheckPasswordAsync?.Invoke(_client.Closed) ?? new(true);
 
     /// <summary>Begins a login by the mechanism that the client names.</summary>
     public SaslHandshakeResponse Begin(RequestContext context, SaslHandshakeRequest request)
@@ -153,6 +159,13 @@ public sealed class ClientLogin
 
         _exchange = null;
         _takesBareTokens = false;
+
+        // A later login without a password keeps the check, because requests of the earlier login may be under way.
+        if (_settings.RechecksPasswords && accepted.RecheckPasswordAsync is not null)
+        {
+            _recheckPasswordAsync = accepted.RecheckPasswordAsync;
+        }
+
         _isDelegated = accepted.IsDelegated;
         _client.SetPrincipal(accepted.Principal, accepted.Host);
         _isDone = true;

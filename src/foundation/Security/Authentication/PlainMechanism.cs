@@ -74,7 +74,8 @@ public sealed class PlainMechanism(IPasswords passwords, ServiceLogins? services
                 return AuthenticationErrors.WrongCredentials(user);
             }
 
-            return services.Accept(user, actAs, origin);
+            return services.Accept(user, actAs, origin)
+                .AttachRecheck(recheckCancellation => passwords.VerifyAsync(user, password, recheckCancellation));
         }
     }
 }

@@ -148,7 +148,14 @@ public sealed class ScramMechanism(ScramUsers users, ServiceLogins? services = n
             }
 
             var serverFinal = Encoding.UTF8.GetBytes("v=" + Convert.ToBase64String(serverSignature));
-            return services.Accept(first.User, first.ActAs, origin, serverFinal);
+            return services.Accept(first.User, first.ActAs, origin, serverFinal)
+                .AttachRecheck(_ => new(HasSameCredential(first.User)));
+        }
+
+        private bool HasSameCredential(string name)
+        {
+            var (current, exists) = users.Find(name);
+            return exists && current == _credential;
         }
     }
 }
