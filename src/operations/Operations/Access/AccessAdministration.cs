@@ -243,8 +243,9 @@ public static class AccessAdministration
                     $"{user} owns or has requested {tokens} delegation token{(tokens == 1 ? "" : "s")}. "
                         + $"Deleting a user ends its tokens only on a cluster with {SecurityGaps.StrictSetting}=true. "
                         + "On other clusters, they keep their permissions until they expire. To end them, give the "
-                        + "user a new password, and run 'milena delegation-token list' and "
-                        + "'milena delegation-token expire TOKEN' as that user. Then delete the user.");
+                        + "user a new password, and restart one node at a time to close its connections. Run "
+                        + "'milena delegation-token list' and 'milena delegation-token expire TOKEN' as that user. "
+                        + "Then delete the user.");
             }
 
             return warnings;
