@@ -123,6 +123,36 @@ public class SaslLoginTests : SocketTest
         await _logs.WhenLoggedAsync("its session has expired");
     }
 
+    /// <remarks>Otherwise a request that is under way could escape the check by a login with a token.</remarks>
+    [Fact]
+    public async Task Only_another_password_replaces_the_password_that_a_connection_rechecks()
+    {
+        var session = TimeSpan.FromMinutes(1);
+        var passwords = new ChangeablePassword { Current = "old" };
+        var settings = new LoginSettings(
+            [new(new PlainMechanism(passwords), session), new(new PasswordlessMechanism(), session)])
+        {
+            RechecksPasswords = true,
+        };
+        await using var server = await StartServerAsync(new NetworkSettings { Login = settings }, logs: _logs);
+        using var client = server.Connect();
+        await LogInAsync(client, 1, "alice", "old");
+        client.Send(ApiKey.Metadata, MetadataVersion, 3, AnyRequest);
+        await server.Dispatcher.WaitForRequestsAsync(1);
+        var login = server.Dispatcher[3].Context.Connection.Login!;
+        server.Dispatcher.Respond(3, new MetadataResponse());
+        Assert.Equal(3, await client.ReadCorrelationIdAsync());
+        Assert.True(await login.IsPasswordValidAsync());
+
+        passwords.Current = "new";
+        var passwordless = await AuthenticateAsync(client, 4, PasswordlessMechanism.MechanismName, message: []);
+        Assert.Equal(ErrorCode.None, passwordless.ErrorCode);
+        Assert.False(await login.IsPasswordValidAsync());
+
+        await LogInAsync(client, 6, "alice", "new");
+        Assert.True(await login.IsPasswordValidAsync());
+    }
+
     [Fact]
     public async Task After_handshake_version_0_SASL_tokens_are_sent_without_request_headers()
     {
@@ -200,16 +230,15 @@ public class SaslLoginTests : SocketTest
     private static byte[] EncodePlainToken(string user, string password) =>
         Encoding.UTF8.GetBytes($"\0{user}\0{password}");
 
-    private static async Task<SaslAuthenticateResponse> LogInAsync(
-        RawClient client, int id, string user, string password)
+    private static Task<SaslAuthenticateResponse> LogInAsync(RawClient client, int id, string user, string password) =>
+        AuthenticateAsync(client, id, "PLAIN", EncodePlainToken(user, password));
+
+    private static async Task<SaslAuthenticateResponse> AuthenticateAsync(
+        RawClient client, int id, string mechanism, byte[] message)
     {
-        client.Send(ApiKey.SaslHandshake, 1, id, new SaslHandshakeRequest { Mechanism = "PLAIN" });
+        client.Send(ApiKey.SaslHandshake, 1, id, new SaslHandshakeRequest { Mechanism = mechanism });
         Assert.Equal(id, await client.ReadCorrelationIdAsync());
-        client.Send(
-            ApiKey.SaslAuthenticate,
-            2,
-            id + 1,
-            new SaslAuthenticateRequest { AuthBytes = EncodePlainToken(user, password) });
+        client.Send(ApiKey.SaslAuthenticate, 2, id + 1, new SaslAuthenticateRequest { AuthBytes = message });
         return Frames.Decode<SaslAuthenticateResponse>(
             ApiKey.SaslAuthenticate, 2, id + 1, await client.ReadFrameAsync());
     }
@@ -223,6 +252,27 @@ public class SaslLoginTests : SocketTest
 
         public ValueTask<bool> VerifyAsync(string user, string password, CancellationToken cancellation = default) =>
             new(Interlocked.Increment(ref _count) < 0);
+    }
+
+    private sealed class ChangeablePassword : IPasswords
+    {
+        public required string Current { get; set; }
+
+        public ValueTask<bool> VerifyAsync(string user, string password, CancellationToken cancellation = default) =>
+            new(password == Current);
+    }
+
+    /// <summary>Accepts every client as alice.</summary>
+    private sealed class PasswordlessMechanism : IMechanism, IExchange
+    {
+        public const string MechanismName = "TOKEN";
+
+        public string Name => MechanismName;
+
+        public IExchange Begin(ClientOrigin origin) => this;
+
+        public ValueTask<ExchangeStep> NextAsync(ReadOnlyMemory<byte> message, CancellationToken cancellation) =>
+            new(new ExchangeStep.Accepted(Principal.User("alice")));
     }
 
     private async Task<Server> StartAsync(TimeSpan session = default, TimeSpan? delay = null)
