@@ -173,7 +173,7 @@ public sealed class TakeoverWaitTests
     {
         await using var cluster = TestCluster.Start();
         var peer = CreateBrokerThatStopsAfterItsReport();
-        await ElectEmptyAsync(cluster, peer);
+        await ElectAfterLossAsync(cluster, peer);
         await cluster.WhenAsync(
             "broker 1 reports the missing record, or leads",
             () => cluster.Nodes[1].Host.Repairs.Damage.Any() || IsFirstBrokerLeader(cluster));
@@ -190,7 +190,7 @@ public sealed class TakeoverWaitTests
     public async Task A_takeover_that_waits_for_reported_records_ends_without_the_third_broker()
     {
         await using var cluster = TestCluster.Start();
-        await ElectEmptyAsync(cluster, CreateBrokerThatStopsAfterItsReport());
+        await ElectAfterLossAsync(cluster, CreateBrokerThatStopsAfterItsReport());
         var first = cluster.Nodes[1];
         await cluster.WhenAsync("broker 1 reports the missing record", () => first.Host.Repairs.Damage.Any());
         cluster.StartNode(2);
@@ -223,7 +223,7 @@ public sealed class TakeoverWaitTests
         cluster.Controller.Elect(Orders, 1);
         await cluster.WaitUntilInSyncAsync(Orders);
         // Broker 2 reports five records of epoch 0, but broker 3 has one of epoch 1.
-        await ElectEmptyAsync(cluster, CreateBrokerThatStopsAfterItsReport(endOffset: 5));
+        await ElectAfterLossAsync(cluster, CreateBrokerThatStopsAfterItsReport(endOffset: 5));
         var first = cluster.Nodes[1];
         await cluster.WhenAsync("broker 1 reports the missing records", () => first.Host.Repairs.Damage.Any());
         cluster.StartNode(3);
@@ -236,7 +236,7 @@ public sealed class TakeoverWaitTests
     public async Task A_takeover_that_waits_for_reported_records_does_not_give_up_a_failed_copy()
     {
         await using var cluster = TestCluster.Start();
-        await ElectEmptyAsync(cluster, CreateBrokerThatStopsAfterItsReport());
+        await ElectAfterLossAsync(cluster, CreateBrokerThatStopsAfterItsReport());
         await cluster.WhenAsync(
             "broker 1 reports the missing record", () => cluster.Nodes[1].Host.Repairs.Damage.Any());
         var damaged = new StartingBroker(TimeSpan.Zero, responds: true)
@@ -254,11 +254,50 @@ public sealed class TakeoverWaitTests
         Assert.Empty(cluster.Nodes[1].Host.Repairs.Damage);
     }
 
+    /// <remarks>Broker 2 has purged tombstones that broker 1 never saw, so broker 1 must copy the whole log.</remarks>
+    /// <param name="hasStoppedBefore">Whether broker 2 stops once between its first report and the copy.</param>
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public async Task A_takeover_that_has_emptied_its_log_does_not_lead_with_a_partial_copy(bool hasStoppedBefore)
+    {
+        const int Records = 3;
+        await using var cluster = TestCluster.Start();
+        await cluster.AppendAsync(Orders, Batches.Plain(1));
+        var firstBatch = TestCluster.ReadLogBytes(cluster.LeaderOf(Orders)!.Find(Orders)!);
+        await cluster.AppendAsync(Orders, Batches.Plain(1));
+        var damaged = new StartingBroker(TimeSpan.FromMinutes(1), responds: true)
+        {
+            ReportedEndOffset = Records,
+            PurgedOffset = Records,
+            FirstBatch = firstBatch,
+            Error = ErrorCode.CorruptMessage,
+        };
+        await ElectAfterLossAsync(cluster, hasStoppedBefore ? CreateBrokerThatStopsAfterItsReport(Records) : damaged);
+        var first = cluster.Nodes[1];
+        if (hasStoppedBefore)
+        {
+            await cluster.WhenAsync("broker 1 reports the missing record", () => first.Host.Repairs.Damage.Any());
+            cluster.Network.Join(2, damaged);
+        }
+
+        await cluster.WhenAsync(
+            "four attempts have failed, or broker 1 leads", () => damaged.Reports >= 5 || IsFirstBrokerLeader(cluster));
+        Assert.False(IsFirstBrokerLeader(cluster));
+        Assert.Equal(1, first.Find(Orders)!.Log.LogEndOffset);
+
+        var third = cluster.StartNode(3);
+        await cluster.WhenAsync("broker 1 leads", () => IsFirstBrokerLeader(cluster));
+        var copy = TestCluster.ReadLogBytes(first.Find(Orders)!);
+        Assert.Equal(Records * firstBatch.Length, copy.Length);
+        Assert.Equal(TestCluster.ReadLogBytes(third.Find(Orders)!), copy);
+    }
+
     [Fact]
     public async Task An_unclean_takeover_gives_up_the_records_of_a_stopped_broker()
     {
         await using var cluster = TestCluster.Start(settings: ("unclean.leader.election.enable", "true"));
-        await ElectEmptyAsync(cluster, CreateBrokerThatStopsAfterItsReport());
+        await ElectAfterLossAsync(cluster, CreateBrokerThatStopsAfterItsReport());
         await cluster.WhenAsync("broker 1 leads", () => IsFirstBrokerLeader(cluster));
         Assert.Equal(0, cluster.Nodes[1].Find(Orders)!.Log.LogEndOffset);
     }
@@ -272,7 +311,7 @@ public sealed class TakeoverWaitTests
             ReportedEndOffset = 1,
             Error = ErrorCode.OffsetOutOfRange,
         };
-        await ElectEmptyAsync(cluster, peer);
+        await ElectAfterLossAsync(cluster, peer);
         await cluster.WhenAsync("broker 1 leads", () => IsFirstBrokerLeader(cluster));
         // The first copy makes the takeover overdue.
         Assert.Equal(3, peer.Requests);
@@ -340,7 +379,7 @@ public sealed class TakeoverWaitTests
         {
             Failure = () => new IOException("The connection timed out."),
         };
-        await ElectEmptyAsync(cluster, peer);
+        await ElectAfterLossAsync(cluster, peer);
         await cluster.WhenAsync("broker 1 leads", () => IsFirstBrokerLeader(cluster));
         Assert.Equal(1, peer.Requests);
     }
@@ -364,7 +403,7 @@ public sealed class TakeoverWaitTests
     {
         await using var cluster = TestCluster.Start();
         var peer = new StartingBroker(TimeSpan.FromMinutes(4), responds: true);
-        await ElectEmptyAsync(cluster, peer);
+        await ElectAfterLossAsync(cluster, peer);
         await cluster.WhenAsync("broker 1 leads", () => IsFirstBrokerLeader(cluster));
         Assert.InRange(peer.Requests, 3, 4);
     }
@@ -379,7 +418,7 @@ public sealed class TakeoverWaitTests
 
     private static async Task AssertRecordSurvivesAsync(TestCluster cluster, StartingBroker peer)
     {
-        await ElectEmptyAsync(cluster, peer);
+        await ElectAfterLossAsync(cluster, peer);
         await AssertRecordsReachAllBrokersAsync(cluster, peer, records: 1);
     }
 
@@ -403,7 +442,7 @@ public sealed class TakeoverWaitTests
     private static bool IsFirstBrokerLeader(TestCluster cluster) =>
         cluster.Nodes[1].Find(Orders) is { Leadership.IsLeader: true };
 
-    private static async Task ElectEmptyAsync(TestCluster cluster, StartingBroker peer)
+    private static async Task ElectAfterLossAsync(TestCluster cluster, StartingBroker peer)
     {
         await LoseRecordOnFirstBrokerAsync(cluster);
         cluster.Network.Join(2, peer);
@@ -464,6 +503,11 @@ public sealed class TakeoverWaitTests
         /// <summary>How many requests get <see cref="ReportedEndOffset"/>.</summary>
         public int MaxReports { get; init; } = int.MaxValue;
 
+        public long PurgedOffset { get; init; }
+
+        /// <summary>If set, the records for the first request that is counted.</summary>
+        public byte[]? FirstBatch { get; init; }
+
         /// <summary>If set, the response to the first request that is counted.</summary>
         public ErrorCode? FirstError { get; init; }
 
@@ -473,6 +517,9 @@ public sealed class TakeoverWaitTests
         public Task Asked => _asked.Task;
 
         public int Requests => Volatile.Read(ref _requests);
+
+        /// <summary>How often it was asked for <see cref="ReportedEndOffset"/>: once in each attempt.</summary>
+        public int Reports => Volatile.Read(ref _reports);
 
         public override long GetTimestamp() => base.GetTimestamp() + Interlocked.Read(ref _skipped);
 
@@ -485,11 +532,11 @@ public sealed class TakeoverWaitTests
 
         public async ValueTask<IResponseMessage?> DispatchAsync(RequestContext context, IRequestMessage request)
         {
-            if (ReportedEndOffset is { } endOffset
+            if (ReportedEndOffset is not null
                 && request is ReadReplicaRequest { Offset: < 0 }
                 && Interlocked.Increment(ref _reports) <= MaxReports)
             {
-                return new ReadReplicaResponse { LogEndOffset = endOffset, Epochs = [new() { Epoch = 0 }] };
+                return DescribeLog(batches: []);
             }
 
             _asked.TrySetResult();
@@ -506,6 +553,11 @@ public sealed class TakeoverWaitTests
                 return new ReadReplicaResponse { ErrorCode = error };
             }
 
+            if (requests == 1 && FirstBatch is { } batch)
+            {
+                return DescribeLog(batch);
+            }
+
             if (!responds)
             {
                 throw Failure();
@@ -513,5 +565,13 @@ public sealed class TakeoverWaitTests
 
             return new ReadReplicaResponse { ErrorCode = Error };
         }
+
+        private ReadReplicaResponse DescribeLog(byte[] batches) => new()
+        {
+            LogEndOffset = ReportedEndOffset.GetValueOrDefault(),
+            PurgedOffset = PurgedOffset,
+            Epochs = [new() { Epoch = 0 }],
+            Batches = batches,
+        };
     }
 }
