@@ -44,6 +44,20 @@ internal static class PageActions
         page.Locator($"body[data-notices*='{text}']").WaitForAsync(new() { State = WaitForSelectorState.Attached });
 
     /// <summary>
+    /// Waits for the result of an action that shows a notice only if it fails. That notice would disappear before a
+    /// plain wait times out, and the cause with it.
+    /// </summary>
+    public static async Task AssertShownWithoutNoticeAsync(this ILocator result)
+    {
+        var notices = result.Page.Locator("body[data-notices]");
+        await Assertions.Expect(result.Or(notices).First).ToBeVisibleAsync();
+        if (await notices.CountAsync() > 0)
+        {
+            Assert.Fail($"The page has shown a notice: {await notices.GetAttributeAsync("data-notices")}");
+        }
+    }
+
+    /// <summary>
     /// Waits until the page is interactive. The overview is prerendered, and its elements are replaced once the browser
     /// has connected.
     /// </summary>

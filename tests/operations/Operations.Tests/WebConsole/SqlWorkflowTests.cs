@@ -55,8 +55,8 @@ public sealed class SqlWorkflowTests(ConsoleFixture console)
         await editor.FillAsync("SELECT * FROM room_heat;");
         await editor.PressAsync("Control+Enter");
         await page.GetByText("room.heat is a topic.").GetByRole(AriaRole.Button).ClickAsync();
-        await Expect(page.GetByText("The columns are guessed from the newest records of room.heat (2)."))
-            .ToBeVisibleAsync();
+        await page.GetByText("The columns are guessed from the newest records of room.heat (2).")
+            .AssertShownWithoutNoticeAsync();
         await Expect(editor).ToHaveValueAsync(new System.Text.RegularExpressions.Regex("`DEGREES` DOUBLE"));
         await editor.PressAsync("Control+Enter");
         await Expect(page.GetByRole(AriaRole.Cell, new() { Name = "21.5" })).ToBeVisibleAsync();
