@@ -140,6 +140,7 @@ public sealed class FailureDetectorTests
         where TResponse : class, IResponseMessage
     {
         using var client = new WireClient(node.Host, node.Port);
-        return (TResponse)client.Ask(key, version, request)!;
+        return (TResponse?)client.Ask(key, version, request)
+            ?? throw new IOException($"The node closed the connection after {key}. Its log:\n{node.Output}");
     }
 }
