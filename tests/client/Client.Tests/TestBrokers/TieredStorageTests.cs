@@ -264,7 +264,13 @@ public sealed class TieredStorageTests(ObjectServer server) : IClassFixture<Obje
                 EnableAutoCommit = false,
             }).Build();
         consumer.Assign(new TopicPartitionOffset(Topic, 0, Offset.Beginning));
-        return Enumerable.Range(0, count).Select(_ => consumer.Consume(Wait.Timeout)?.Message.Value ?? -1).ToList();
+        var values = new List<int>();
+        while (values.Count < count && consumer.Consume(Wait.Timeout) is { } record)
+        {
+            values.Add(record.Message.Value);
+        }
+
+        return values;
     });
 
     /// <summary>Fetches with a long wait, and a minimum size above what one read of the remote store returns.</summary>
