@@ -83,6 +83,7 @@ public sealed class ReplicaHost : IDisposable
             var quotas = new TierQuotas(configs, time);
             Tiers = new TierMaintenance(
                 Directory, metadata, Contact, tierStore, quotas, Settings.TierInterval, time, RecordTime, logger);
+            TieredEndCheck = new TieredEndCheck(Tiers, Repairs, time, logger);
         }
 
         foreach (var (path, error) in directories.Failures)
@@ -143,6 +144,9 @@ public sealed class ReplicaHost : IDisposable
 
     /// <summary>Reads and conditional appends by key.</summary>
     public KeyRequests Keys { get; }
+
+    /// <summary>Null without tiered storage.</summary>
+    internal TieredEndCheck? TieredEndCheck { get; }
 
     internal LogCompaction Compaction { get; }
 

@@ -161,4 +161,14 @@ internal static partial class ReplicationEvents
 
     [LoggerMessage(41, LogLevel.Warning, "{TopicPartition}: the move to another log directory begins again: {Reason}")]
     public static partial void MoveStartsOver(ILogger logger, TopicPartition topicPartition, string reason);
+
+    [LoggerMessage(
+        42,
+        LogLevel.Warning,
+        "{Partition}: tiered storage has records that this disk lacks. The log continues after them, at {Offset}")]
+    public static partial void ContinuesAfterTier(ILogger logger, TopicPartition partition, long offset);
+
+    [LoggerMessage(
+        43, LogLevel.Warning, "{Partition}: the log leads without a comparison with tiered storage: {Reason}")]
+    public static partial void TierNotCompared(ILogger logger, TopicPartition partition, string reason);
 }

@@ -833,7 +833,9 @@ public sealed partial class Log : IDisposable
     /// </summary>
     public void SkipTo(long offset, int leaderEpoch)
     {
-        if (LogStartOffset == LogEndOffset && offset > LogEndOffset)
+        // A tiered log keeps its start, because a gap before it would cut off the records in the store.
+        var mayStartOver = LogStartOffset == LogEndOffset && !Settings.RemoteStorageEnable;
+        if (mayStartOver && offset > LogEndOffset)
         {
             TruncateFullyAndStartAt(offset);
         }

@@ -96,19 +96,28 @@ public sealed partial class TieredPartition
     /// The offset after the partition's last record in the store, or else after the last deleted one; 0 if there is
     /// neither.
     /// </summary>
+    /// <param name="minLeaderEpoch">
+    /// Records of earlier epochs do not count. Beyond the end of a log with a later epoch, they are what an unclean
+    /// election or a failback has given up.
+    /// </param>
     public static async Task<long> FindEndAsync(
-        TierContext context, Guid topicId, int partition, CancellationToken cancellation)
+        TierContext context, Guid topicId, int partition, int minLeaderEpoch, CancellationToken cancellation)
     {
         var folder = TierObject.FolderOf(topicId, partition);
         var stored = await context.Store.ListAsync(folder, cancellation).ConfigureAwait(false);
         TierStart[] starts = [.. TierStart.In(folder, stored)];
         var map = TierMap.Of(TierObject.In(folder, stored), starts);
-        if (map.Parts is [.., var lastPart])
+        var parts = map.Parts.Where(part => part.Object.LastEpoch >= minLeaderEpoch).ToList();
+        if (parts is [.., var lastPart])
         {
             return lastPart.To;
         }
 
-        return starts.Select(start => start.Offset).DefaultIfEmpty().Max();
+        return starts
+            .Where(start => start.LeaderEpoch >= minLeaderEpoch)
+            .Select(start => start.Offset)
+            .DefaultIfEmpty()
+            .Max();
     }
 
     /// <summary>Marks the records below an offset as deleted, for everyone who lists the store from now on.</summary>

@@ -21,6 +21,9 @@ internal sealed record Takeover(
     public required bool AllowsUncleanElection { get; init; }
 
     public required TakeoverHistory History { get; init; }
+
+    /// <summary>Null if the log need not be compared with tiered storage.</summary>
+    public required TieredEndCheck? TieredEndCheck { get; init; }
 }
 
 /// <summary>
@@ -146,7 +149,24 @@ internal sealed class RepairAttempt(
             return false;
         }
 
+        if (!await TryContinueAfterTieredStorageAsync(takeoverOptions).ConfigureAwait(false))
+        {
+            return false;
+        }
+
         return await TrySkipLostOffsetsAsync(responses, takeoverOptions).ConfigureAwait(false);
+    }
+
+    /// <remarks>The peers come first, because they also have the newest records and the producers' state.</remarks>
+    private Task<bool> TryContinueAfterTieredStorageAsync(Takeover takeoverOptions)
+    {
+        if (takeoverOptions.TieredEndCheck is not { } check)
+        {
+            return Task.FromResult(true);
+        }
+
+        return check.TryContinueAfterStoreAsync(
+            replica, change => TryChangeLogAsync(change, takeoverOptions.LeaderEpoch));
     }
 
     /// <summary>
@@ -361,6 +381,13 @@ internal sealed class RepairAttempt(
             return;
         }
 
+        // The store may have the missing segment. That is known once this replica leads and has listed the store.
+        var isStoreUnlisted = _log.Settings.RemoteStorageEnable && replica.Tier is null;
+        if (isStoreUnlisted && otherBrokers.Count == 0 && _log.HasLostFirstSegment)
+        {
+            return;
+        }
+
         var responses = await QueryPeersAsync(leaderEpoch: -1).ConfigureAwait(false);
         var peers = responses.Select(response => response.Log).OfType<PeerLog>().ToList();
         var isCompacted = peers.Select(peer => peer.PurgedOffset).Append(_log.CompactedOffset).Max() > segment;
@@ -403,6 +430,7 @@ internal sealed class RepairAttempt(
             // that consumers do not get stuck there.
             var isFirstSegmentGone = _log.HasLostFirstSegment && damage.From == _log.FirstSegmentOffset;
             if (!isFirstSegmentGone
+                || MayCutOffTieredRecords(newStartOffset: damage.To)
                 || !await TryChangeLogAsync(log => log.AdvanceLogStartOffset(damage.To)).ConfigureAwait(false))
             {
                 return false;
@@ -431,6 +459,18 @@ internal sealed class RepairAttempt(
         }
 
         return false;
+    }
+
+    /// <summary>Consumers reach the records in tiered storage only if no offset is missing up to the log's start.</summary>
+    private bool MayCutOffTieredRecords(long newStartOffset)
+    {
+        if (replica.Tier is not { } tier)
+        {
+            return _log.Settings.RemoteStorageEnable;
+        }
+
+        var hasOlderRecordsInStore = tier.StartOffset(_log.LogStartOffset) < _log.LogStartOffset;
+        return hasOlderRecordsInStore && tier.StartOffset(newStartOffset) == newStartOffset;
     }
 
     private async Task<bool> TryRestoreSegmentAsync(

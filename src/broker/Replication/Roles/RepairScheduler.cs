@@ -63,6 +63,10 @@ internal sealed class RepairScheduler(
 
     private bool AllowsUncleanElection => host.Metadata.AllowsUncleanElection(replica.TopicPartition.Topic);
 
+    /// <summary>Null if the log is not tiered, or is a mirror, which fetches lost records again.</summary>
+    private TieredEndCheck? TieredEndCheck =>
+        replica.Log.Settings.RemoteStorageEnable && role.Mirror is null ? host.TieredEndCheck : null;
+
     private bool WaitsForStartingPeers => host.NowMs - _takeoverSinceMs < MaxStartWaitMs && !AllowsUncleanElection;
 
     /// <summary>
@@ -86,7 +90,7 @@ internal sealed class RepairScheduler(
             ReportBatchesCutByRecovery();
         }
 
-        var isIntactSoleReplica = isSoleReplicaWithoutLostEnd && !log.NeedsRepair;
+        var isIntactSoleReplica = isSoleReplicaWithoutLostEnd && !log.NeedsRepair && TieredEndCheck is null;
         if (registration.Isr.Length > 1 || registration.LeaderEpoch == 0 || isIntactSoleReplica)
         {
             log.MarkComplete();
@@ -300,6 +304,7 @@ internal sealed class RepairScheduler(
     {
         AllowsUncleanElection = AllowsUncleanElection,
         History = _history,
+        TieredEndCheck = TieredEndCheck,
     };
 
     private void ScheduleRetry()

@@ -48,6 +48,7 @@ public sealed class TierMaintenance : IDisposable
 
     /// <summary>The marks of deletions that the store has failed to take. The copy loop retries them.</summary>
     private readonly ConcurrentDictionary<Replica, TierStart> _unwrittenStarts = new();
+    private readonly SemaphoreSlim _endQueries = new(MaxConcurrentListings);
     private readonly TierLoop<Replica> _listingLoop;
     private readonly TierLoop<Replica> _copyLoop;
     private readonly TierLoop<Guid> _deletionLoop;
@@ -193,6 +194,29 @@ public sealed class TierMaintenance : IDisposable
         _store.Dispose();
     }
 
+    /// <summary>Finds where the store's continuation of a replica's log ends; 0 if the store has none.</summary>
+    /// <exception cref="TierStoreException">The store cannot be used.</exception>
+    internal async Task<long> FindEndAsync(Replica replica, CancellationToken cancellation)
+    {
+        await _endQueries.WaitAsync(cancellation).ConfigureAwait(false);
+        try
+        {
+            // Otherwise each partition would wait for its own failure.
+            if (IsUnreachable)
+            {
+                throw new TierStoreException("it cannot be reached", cause: null);
+            }
+
+            var latestEpoch = replica.Log.LeaderEpochs.Latest ?? int.MinValue;
+            return await TieredPartition.FindEndAsync(
+                _context, replica.Id.TopicId, replica.Id.Partition, latestEpoch, cancellation).ConfigureAwait(false);
+        }
+        finally
+        {
+            _endQueries.Release();
+        }
+    }
+
     internal void Start()
     {
         _replicas.LeadershipChanged += OnLeadershipChanged;
@@ -259,8 +283,7 @@ public sealed class TierMaintenance : IDisposable
     {
         if (replica.WaitsForTieredStorage)
         {
-            var end = await TieredPartition.FindEndAsync(
-                _context, replica.Id.TopicId, replica.Id.Partition, cancellation).ConfigureAwait(false);
+            var end = await FindEndAsync(replica, cancellation).ConfigureAwait(false);
             replica.Actor.Tell(new ReplicaActor.StoreEnds(end), ActorRefs.NoSender);
         }
 

@@ -216,6 +216,19 @@ public sealed class TieredPartitionTests
     }
 
     [Fact]
+    public async Task Records_that_an_unclean_election_has_given_up_do_not_continue_a_log_of_a_later_epoch()
+    {
+        var fixture = new LogFixture(Settings);
+        var store = new FaultyStore(fixture.Random);
+        fixture.Append(Batches.Plain(5, 10, fixture.Time.NowMs));
+        await MoveAllAsync(fixture, store);
+        var context = CreateContext(store, fixture);
+
+        Assert.Equal(5, await TieredPartition.FindEndAsync(context, Topic, 0, minLeaderEpoch: 0, Wait.Token()));
+        Assert.Equal(0, await TieredPartition.FindEndAsync(context, Topic, 0, minLeaderEpoch: 1, Wait.Token()));
+    }
+
+    [Fact]
     public async Task With_copying_disabled_local_records_stay_for_the_full_retention_and_expire_after_remote_ones()
     {
         var fixture = new LogFixture(Settings with { RetentionMs = 3 * Day });
@@ -337,9 +350,14 @@ public sealed class TieredPartitionTests
     private static Task<TieredPartition> OpenAsync(
         FaultyStore store, LogFixture fixture, int epoch, int cacheBytes = 1 << 20)
     {
-        var cache = new TierCache(cacheBytes, TimeProvider.System, NullLogger.Instance);
-        var context = new TierContext(store, cache, fixture.Time, NullLogger.Instance);
+        var context = CreateContext(store, fixture, cacheBytes);
         return TieredPartition.OpenAsync(context, Topic, 0, epoch, fixture.Log, () => { }, CancellationToken.None);
+    }
+
+    private static TierContext CreateContext(FaultyStore store, LogFixture fixture, int cacheBytes = 1 << 20)
+    {
+        var cache = new TierCache(cacheBytes, TimeProvider.System, NullLogger.Instance);
+        return new TierContext(store, cache, fixture.Time, NullLogger.Instance);
     }
 
     /// <summary>

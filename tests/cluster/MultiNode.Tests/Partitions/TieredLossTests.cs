@@ -1,0 +1,262 @@
+using Milena.Client;
+using Milena.Model;
+using Milena.Storage;
+using Milena.Support;
+using Milena.Support.Nodes;
+
+namespace Milena.MultiNode.Tests.Partitions;
+
+/// <summary>A partition whose only disk has lost records keeps those that are in tiered storage.</summary>
+[Trait("Set", "Full")]
+public sealed class TieredLossTests : IAsyncLifetime
+{
+    private const string Topic = "orders";
+    private const string LogFolder = "orders-0";
+    private const string LocalRetention = "local.retention.ms";
+    private const int EarlyEnd = 2;
+    private const int StoreEnd = 4;
+    private const int LatestEnd = 6;
+
+    private static readonly TopicPartition Partition = new(Topic, 0);
+
+    private readonly DirectoryInfo _root = Directory.CreateTempSubdirectory("milena-tiered-loss-");
+    private readonly InProcessCluster _cluster = new(1);
+
+    /// <summary>A moment in the node's history, at which its stopped disk was copied.</summary>
+    public enum Copy
+    {
+        /// <summary>The files are gone.</summary>
+        None = 0,
+
+        /// <summary>The first records are on the disk, and the store is empty.</summary>
+        Early = EarlyEnd,
+
+        /// <summary>All records so far are in the store, and none is on the disk.</summary>
+        Tiered = StoreEnd,
+
+        /// <summary>Further records are only on the disk.</summary>
+        Latest = LatestEnd,
+    }
+
+    private string Store => Path.Combine(_root.FullName, "store");
+
+    private string UnmountedStore => Path.Combine(_root.FullName, "unmounted");
+
+    private string Data => _cluster.FolderOf(1);
+
+    private WireLog Wire => new(_cluster.BootstrapServers, Topic);
+
+    private Log LocalLog => _cluster[1].Replicas.Logs.All.Single(log => log.TopicPartition == Partition);
+
+    public async Task InitializeAsync()
+    {
+        Directory.CreateDirectory(Store);
+        await StartNodeAsync();
+        await using (var client = _cluster[1].CreateClient())
+        {
+            await client.Admin.CreateTopicAsync(
+                Topic, configs: new Dictionary<string, string> { ["remote.storage.enable"] = "true" });
+        }
+
+        await AppendUpToAsync(EarlyEnd);
+        await StopAndCopyDiskAsync(Copy.Early);
+        await StartNodeAsync();
+        await AppendUpToAsync(StoreEnd);
+        await MoveAllRecordsToStoreAsync();
+        await StopAndCopyDiskAsync(Copy.Tiered);
+        await StartNodeAsync();
+        await AppendUpToAsync(LatestEnd);
+        await StopAndCopyDiskAsync(Copy.Latest);
+    }
+
+    public async Task DisposeAsync()
+    {
+        await _cluster.DisposeAsync();
+        _root.Delete(recursive: true);
+    }
+
+    [Theory]
+    [InlineData(Copy.None, Copy.None)]
+    [InlineData(Copy.None, Copy.Early)]
+    [InlineData(Copy.None, Copy.Latest)]
+    [InlineData(Copy.Early, Copy.Early)]
+    [InlineData(Copy.Early, Copy.Latest)]
+    [InlineData(Copy.Tiered, Copy.Latest)]
+    public async Task Tiered_records_outlive_the_loss_of_a_log_and_no_known_offset_is_reused(Copy log, Copy checkpoints)
+    {
+        ReplaceFiles(log, checkpoints);
+
+        await StartNodeAsync();
+
+        await AssertLogContinuesAtAsync(Math.Max(StoreEnd, (int)checkpoints));
+    }
+
+    [Fact]
+    public async Task A_node_from_an_old_copy_of_its_whole_disk_continues_after_the_store()
+    {
+        Directory.Delete(Data, recursive: true);
+        CopyFolder(PathOf(Copy.Early), Data);
+
+        await StartNodeAsync();
+
+        await AssertLogContinuesAtAsync(StoreEnd);
+    }
+
+    [Fact]
+    public async Task A_log_that_has_lost_its_end_waits_for_a_failed_store_also_across_a_restart()
+    {
+        ReplaceFiles(Copy.None, Copy.Early);
+        Directory.Move(Store, UnmountedStore);
+        await StartNodeAsync();
+        await Wait.UntilAsync(() => _cluster[1].Replicas.Tiers!.IsUnreachable);
+        await _cluster.StopAsync(1);
+        await StartNodeAsync();
+        await Wait.UntilAsync(() => _cluster[1].Replicas.Tiers!.IsUnreachable);
+
+        Directory.Move(UnmountedStore, Store);
+
+        await AssertLogContinuesAtAsync(StoreEnd);
+    }
+
+    [Fact]
+    public async Task A_log_that_knows_of_no_loss_leads_after_a_crash_although_the_store_fails()
+    {
+        _cluster.ForgetCleanStop(1);
+        Directory.Move(Store, UnmountedStore);
+
+        await StartNodeAsync();
+
+        Assert.Equal(LatestEnd, Wire.Append(Batches.Plain()));
+        Assert.Empty(_cluster[1].Replicas.Repairs.Damage);
+    }
+
+    [Fact]
+    public async Task The_loss_of_a_segment_that_was_not_copied_yet_does_not_cut_off_the_tiered_records()
+    {
+        Directory.Move(Store, UnmountedStore);
+        await StartNodeAsync();
+        await SetLocalRetentionAsync(ConfigChange.Set(LocalRetention, "1"));
+        await Wait.UntilAsync(() => LocalLog.NextSegmentBase(StoreEnd) is not null);
+        await SetLocalRetentionAsync(ConfigChange.Reset(LocalRetention));
+        await _cluster.StopAsync(1);
+        File.Delete(Path.Combine(Data, LogFolder, $"{StoreEnd:D20}.log"));
+        Directory.Move(UnmountedStore, Store);
+
+        await StartNodeAsync("--set", $"milena.repair.accept-loss={LogFolder}:{StoreEnd}-{LatestEnd - 1}");
+        await Wait.UntilAsync(() => _cluster[1].Replicas.Repairs.Damage.Any(damage => damage.IsLost));
+
+        await AssertLogContinuesAtAsync(LatestEnd);
+    }
+
+    /// <summary>The next record gets this offset, and all stay readable when it has moved to the store too.</summary>
+    private async Task AssertLogContinuesAtAsync(long offset)
+    {
+        Assert.Equal(offset, Wire.Append(Batches.Plain()));
+        Assert.Contains(
+            _cluster[1].Replicas.Repairs.Damage, damage => damage is { IsLost: true, Range.From: StoreEnd });
+        long[] expected = [0, 1, 2, 3, offset];
+        Assert.Equal(expected, await ReadOffsetsUpToAsync(offset));
+
+        await MoveAllRecordsToStoreAsync();
+        await _cluster.StopAsync(1);
+        await StartNodeAsync();
+        Assert.Equal(expected, await ReadOffsetsUpToAsync(offset));
+    }
+
+    private async Task<List<long>> ReadOffsetsUpToAsync(long last)
+    {
+        await using var client = _cluster[1].CreateClient();
+        var offsets = new List<long>();
+        await foreach (var record in client.ConsumeAsync<byte[], byte[]>(
+            Topic, group: $"reader-{Guid.NewGuid():N}", cancellation: Wait.Token()))
+        {
+            offsets.Add(record.Offset);
+            if (record.Offset >= last)
+            {
+                break;
+            }
+        }
+
+        return offsets;
+    }
+
+    private Task StartNodeAsync(params string[] more)
+    {
+        string[] settings =
+        [
+            "--set", "remote.log.storage.system.enable=true",
+            "--set", $"milena.tier.url={new Uri(Store).AbsoluteUri}",
+            "--set", "remote.log.manager.task.interval.ms=50",
+            "--set", "log.retention.check.interval.ms=50",
+            "--set", "log.retention.ms=-1",
+            "--set", "log.segment.delete.delay.ms=0",
+            "--set", "milena.disk.reserve.bytes=0",
+            "--set", "group.initial.rebalance.delay.ms=0",
+            "--set", "offsets.topic.num.partitions=1",
+            .. more,
+        ];
+        return _cluster.StartAsync(1, join: "", more: settings);
+    }
+
+    private async Task AppendUpToAsync(int endOffset)
+    {
+        await using var client = _cluster[1].CreateClient();
+        RecordPosition position;
+        do
+        {
+            position = await client.SendAsync(Topic, "key", "value");
+        }
+        while (position.Offset + 1 < endOffset);
+    }
+
+    private async Task MoveAllRecordsToStoreAsync()
+    {
+        await SetLocalRetentionAsync(ConfigChange.Set(LocalRetention, "1"));
+        await Wait.UntilAsync(() => LocalLog.LogStartOffset == LocalLog.LogEndOffset);
+        await SetLocalRetentionAsync(ConfigChange.Reset(LocalRetention));
+    }
+
+    private async Task SetLocalRetentionAsync(ConfigChange change)
+    {
+        await using var client = _cluster[1].CreateClient();
+        await client.Admin.AlterConfigsAsync(ConfigResource.Topic(Topic), [change]);
+    }
+
+    private async Task StopAndCopyDiskAsync(Copy copy)
+    {
+        await _cluster.StopAsync(1);
+        CopyFolder(Data, PathOf(copy));
+    }
+
+    /// <summary>Leaves the disk as a crash with these files would.</summary>
+    private void ReplaceFiles(Copy log, Copy checkpoints)
+    {
+        _cluster.ForgetCleanStop(1);
+        Directory.Delete(Path.Combine(Data, LogFolder), recursive: true);
+        if (log != Copy.None)
+        {
+            CopyFolder(Path.Combine(PathOf(log), LogFolder), Path.Combine(Data, LogFolder));
+        }
+
+        foreach (var file in Directory.GetFiles(Data, "*-checkpoint"))
+        {
+            File.Delete(file);
+            if (checkpoints != Copy.None)
+            {
+                File.Copy(Path.Combine(PathOf(checkpoints), Path.GetFileName(file)), file);
+            }
+        }
+    }
+
+    private string PathOf(Copy copy) => Path.Combine(_root.FullName, copy.ToString());
+
+    private static void CopyFolder(string source, string target)
+    {
+        foreach (var file in Directory.GetFiles(source, "*", SearchOption.AllDirectories))
+        {
+            var path = Path.Combine(target, Path.GetRelativePath(source, file));
+            Directory.CreateDirectory(Path.GetDirectoryName(path)!);
+            File.Copy(file, path);
+        }
+    }
+}
