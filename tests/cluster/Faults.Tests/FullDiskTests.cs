@@ -194,8 +194,10 @@ public sealed class FullDiskTests
         SmallDisk[] disks = [.. Enumerable.Range(0, RealCluster.Replicas).Select(_ => new SmallDisk(megabytes: 40))];
         try
         {
-            // The long session timeout ensures that only the full disk, not a machine pause, changes the leader.
-            using var cluster = new RealCluster(disks: disks, settings: ["broker.session.timeout.ms=120000"]).Start();
+            // Only the full disk may change the leader: not a machine pause, and not the return of leaderships to
+            // their preferred brokers, which follows each start of a broker or of a controller.
+            string[] settings = ["broker.session.timeout.ms=120000", "auto.leader.rebalance.enable=false"];
+            using var cluster = new RealCluster(disks: disks, settings: settings).Start();
             // A random half of a node's replicas is on its small disk. Use enough partitions to include a leader.
             cluster.CreateTopic(Topic, Partitions * 4);
             cluster.WaitUntilAllInSync(Topic);
@@ -210,11 +212,14 @@ public sealed class FullDiskTests
                 Wait.Until(() => Produce(client, partition) == ErrorCode.None);
                 disks[leader - 1].Fill(leaveKilobytes: 2 << 10);
                 var acknowledged = 1;
-                while (acknowledged < MaxBatches && Produce(client, partition) == ErrorCode.None)
+                var error = Produce(client, partition);
+                while (error == ErrorCode.None && acknowledged < MaxBatches)
                 {
                     acknowledged++;
+                    error = Produce(client, partition);
                 }
 
+                Assert.Equal(ErrorCode.KafkaStorageError, error);
                 long? endOffset = null;
                 Wait.Until(
                     () =>
@@ -222,7 +227,7 @@ public sealed class FullDiskTests
                         endOffset = TryProduceAtNewLeader(cluster, partition, leader);
                         return endOffset is not null;
                     },
-                    () => "another node takes records");
+                    () => $"another node than {leader} takes records. Its log:\n{cluster.Node(leader).Output}");
                 Assert.InRange(endOffset!.Value, acknowledged + 1, MaxBatches);
             }
 
