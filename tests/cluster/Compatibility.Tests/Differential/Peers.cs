@@ -120,7 +120,8 @@ public class Peers : IDisposable
 
                 if (HasUnmatchedRetriableError(actual, expected))
                 {
-                    actual = Rendering.Of(milena.Ask(key, version, toMilena));
+                    // After a stall, Milena may close the connection behind such an error. The session then reconnects.
+                    actual = Rendering.Of(milena.Ask(key, version, toMilena) ?? milena.Ask(key, version, toMilena));
                 }
 
                 return !HasUnmatchedRetriableError(expected, actual) && !HasUnmatchedRetriableError(actual, expected);
