@@ -76,14 +76,15 @@ public sealed class LayoutTests(ConsoleFixture console)
             await Expect(page.GetByRole(AriaRole.Alert)).ToBeHiddenAsync();
         }
 
-        await Expect(page.GetByRole(AriaRole.Alert))
+        // A call that the disconnect has interrupted can show a second alert, until the page reconnects.
+        await Expect(page.GetByRole(AriaRole.Alert).First)
             .ToHaveTextAsync(
                 "The node does not respond. This page shows what it last knew, and reconnects by itself when the node is back.");
         await Expect(page.GetByRole(AriaRole.Heading, new() { Name = "Topics", Level = 1 })).ToBeVisibleAsync();
 
         await using var restartedServer = await ConsoleServer.BindAsync(listen);
         restartedServer.Open(clients);
-        await Expect(page.GetByRole(AriaRole.Alert)).ToBeHiddenAsync();
+        await Expect(page.GetByRole(AriaRole.Alert)).ToHaveCountAsync(0);
         await page.GetByRole(AriaRole.Navigation)
             .GetByRole(AriaRole.Link, new() { Name = "Groups", Exact = true })
             .ClickAsync();
