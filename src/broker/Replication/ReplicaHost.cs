@@ -82,8 +82,9 @@ public sealed class ReplicaHost : IDisposable
         {
             var quotas = new TierQuotas(configs, time);
             Tiers = new TierMaintenance(
-                Directory, metadata, Contact, tierStore, quotas, Settings.TierInterval, time, RecordTime, logger);
-            TieredEndCheck = new TieredEndCheck(Tiers, Repairs, time, logger);
+                Directory, metadata, Contact, Repairs, tierStore, quotas, Settings.TierInterval, time, RecordTime,
+                logger);
+            TieredEndCheck = new TieredEndCheck(Tiers, Metadata, Repairs, time, logger);
         }
 
         foreach (var (path, error) in directories.Failures)

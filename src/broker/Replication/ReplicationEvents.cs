@@ -165,10 +165,10 @@ internal static partial class ReplicationEvents
     [LoggerMessage(
         42,
         LogLevel.Warning,
-        "{Partition}: tiered storage has records that this disk lacks. The log continues after them, at {Offset}")]
+        "{Partition}: tiered storage has records below offset {Offset} that this disk lacks. The log continues after them")]
     public static partial void ContinuesAfterTier(ILogger logger, TopicPartition partition, long offset);
 
     [LoggerMessage(
-        43, LogLevel.Warning, "{Partition}: the log leads without a comparison with tiered storage: {Reason}")]
+        43, LogLevel.Warning, "{Partition}: the log cannot be compared with tiered storage: {Reason}")]
     public static partial void TierNotCompared(ILogger logger, TopicPartition partition, string reason);
 }

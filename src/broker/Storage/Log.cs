@@ -833,8 +833,9 @@ public sealed partial class Log : IDisposable
     /// </summary>
     public void SkipTo(long offset, int leaderEpoch)
     {
-        // A tiered log keeps its start, because a gap before it would cut off the records in the store.
-        var mayStartOver = LogStartOffset == LogEndOffset && !Settings.RemoteStorageEnable;
+        // A gap before the log's start would cut off the earlier records in tiered storage.
+        var mayFollowTieredRecords = Settings.RemoteStorageEnable && LogStartOffset > 0;
+        var mayStartOver = LogStartOffset == LogEndOffset && !mayFollowTieredRecords;
         if (mayStartOver && offset > LogEndOffset)
         {
             TruncateFullyAndStartAt(offset);

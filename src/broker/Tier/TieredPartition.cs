@@ -88,36 +88,8 @@ public sealed partial class TieredPartition
         var folder = TierObject.FolderOf(topicId, partition);
         var stored = await context.Store.ListAsync(folder, cancellation).ConfigureAwait(false);
         var tier = new TieredPartition(context, folder, log.TopicPartition.Topic, leaderEpoch, stored, woken);
-        tier._copiedTo = await tier.FindCopiedToAsync(log, cancellation).ConfigureAwait(false);
+        await tier.CompareWithLogAsync(log, cancellation).ConfigureAwait(false);
         return tier;
-    }
-
-    /// <summary>
-    /// The offset after the partition's last record in the store, or else after the last deleted one; 0 if there is
-    /// neither.
-    /// </summary>
-    /// <param name="minLeaderEpoch">
-    /// Records of earlier epochs do not count. Beyond the end of a log with a later epoch, they are what an unclean
-    /// election or a failback has given up.
-    /// </param>
-    public static async Task<long> FindEndAsync(
-        TierContext context, Guid topicId, int partition, int minLeaderEpoch, CancellationToken cancellation)
-    {
-        var folder = TierObject.FolderOf(topicId, partition);
-        var stored = await context.Store.ListAsync(folder, cancellation).ConfigureAwait(false);
-        TierStart[] starts = [.. TierStart.In(folder, stored)];
-        var map = TierMap.Of(TierObject.In(folder, stored), starts);
-        var parts = map.Parts.Where(part => part.Object.LastEpoch >= minLeaderEpoch).ToList();
-        if (parts is [.., var lastPart])
-        {
-            return lastPart.To;
-        }
-
-        return starts
-            .Where(start => start.LeaderEpoch >= minLeaderEpoch)
-            .Select(start => start.Offset)
-            .DefaultIfEmpty()
-            .Max();
     }
 
     /// <summary>Marks the records below an offset as deleted, for everyone who lists the store from now on.</summary>
@@ -160,10 +132,10 @@ public sealed partial class TieredPartition
 
     /// <summary>Copies the oldest closed segment that is not in the store yet.</summary>
     /// <param name="stableOffset">Records from this offset on are not committed, or may still be aborted.</param>
-    /// <returns>False when there is none, or copying is off.</returns>
+    /// <returns>False when there is none, copying is off, or there is a <see cref="ConflictOffset"/>.</returns>
     public async Task<bool> CopyNextAsync(Log log, long stableOffset, CancellationToken cancellation)
     {
-        if (log.Settings.RemoteLogCopyDisable)
+        if (log.Settings.RemoteLogCopyDisable || ConflictOffset is not null)
         {
             return false;
         }
@@ -365,41 +337,5 @@ public sealed partial class TieredPartition
         {
             return false;
         }
-    }
-
-    /// <summary>
-    /// The offset up to which the store holds the same records as the local log, from the log's start on. After an
-    /// unclean election the store may hold different records.
-    /// </summary>
-    private async Task<long> FindCopiedToAsync(Log log, CancellationToken cancellation)
-    {
-        var copiedTo = log.LogStartOffset;
-        foreach (var part in Map.Parts.Where(part => part.To > copiedTo).ToList())
-        {
-            var epochEnd = log.EndOffsetForEpoch(part.Object.LastEpoch);
-            var commonEndOffset = Math.Min(part.To, epochEnd.EndOffset);
-            if (part.From > copiedTo || epochEnd.Epoch != part.Object.LastEpoch || commonEndOffset <= copiedTo)
-            {
-                break;
-            }
-
-            try
-            {
-                await ReadIndexAsync(part.Object, cancellation).ConfigureAwait(false);
-            }
-            catch (InvalidDataException)
-            {
-                // The earlier leader did not get to verify the index that it wrote, so the segment is copied again.
-                break;
-            }
-
-            copiedTo = commonEndOffset;
-            if (commonEndOffset < part.To)
-            {
-                break;
-            }
-        }
-
-        return copiedTo;
     }
 }

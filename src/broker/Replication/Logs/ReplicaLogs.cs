@@ -61,17 +61,11 @@ public sealed class ReplicaLogs(
             _vanishedLogs[id] = true;
         }
 
-        // An old copy of a disk looks complete. Without other replicas, only the store can show what it lacks.
-        foreach (var log in All.Where(IsSoleReplicaOfTieredPartition))
+        // An old copy of a disk looks complete. A takeover compares it with the store, which shows what it lacks.
+        foreach (var log in All.Where(log => log.Settings.RemoteStorageEnable))
         {
             log.MarkIncomplete(log.ExpectedEndOffset);
         }
-    }
-
-    private bool IsSoleReplicaOfTieredPartition(Log log)
-    {
-        var registration = metadata.Current.FindTopic(log.TopicPartition.Topic)?.Find(log.TopicPartition.Partition);
-        return log.Settings.RemoteStorageEnable && registration is { Replicas.Length: 1 };
     }
 
     /// <returns>True, once, if the replica's log was missing at the start together with its checkpoints.</returns>

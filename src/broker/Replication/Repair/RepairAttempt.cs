@@ -166,7 +166,9 @@ internal sealed class RepairAttempt(
         }
 
         return check.TryContinueAfterStoreAsync(
-            replica, change => TryChangeLogAsync(change, takeoverOptions.LeaderEpoch));
+            replica,
+            isMirror: !takeoverOptions.KeepsOffsets,
+            change => TryChangeLogAsync(change, takeoverOptions.LeaderEpoch));
     }
 
     /// <summary>

@@ -169,6 +169,26 @@ public sealed class ReplicaRepairs : IDisposable
     internal void OnTailLost(Replica replica, long offset, string reason) =>
         ReportLossOnce(replica, offset, reason, DamageKind.LostRecords);
 
+    /// <summary>Reports once that neither the disk nor tiered storage has some offsets.</summary>
+    internal void OnTierGap(Replica replica, long from, long to)
+    {
+        const string reason =
+            "tiered storage has no object for them, and its older records are unreadable until it has one";
+        var range = new DamagedRange(from, to, reason);
+        if (!_losses.Contains(new Loss(replica.Id, range, DamageKind.LostRecords)))
+        {
+            OnLost(replica, range);
+        }
+    }
+
+    internal void OnTierConflict(Replica replica, long offset)
+    {
+        const string reason =
+            "tiered storage has records that this disk lacks, as after a start from an old copy. The broker "
+            + "stops copying the partition; see 'Resolve a conflict' on the manual's page on tiered storage";
+        OnTailLost(replica, offset, reason);
+    }
+
     /// <summary>Reports committed records that a follower has cut, as an empty range at the first of them.</summary>
     internal void OnCommittedRecordsCut(Replica replica, long offset, string reason) =>
         ReportLossOnce(replica, offset, reason, DamageKind.CutByFollower);
@@ -236,6 +256,16 @@ public sealed class ReplicaRepairs : IDisposable
 
     private void AddLoss(Loss loss) => ImmutableInterlocked.Update(ref _losses, losses => losses.Add(loss));
 
-    private static IEnumerable<DamagedRange> GetDamagedRanges(Log log) =>
-        FindLostEnd(log) is { } lostEnd ? log.Damage.Append(lostEnd) : log.Damage;
+    private static IEnumerable<DamagedRange> GetDamagedRanges(Log log)
+    {
+        if (FindLostEnd(log) is not { } lostEnd)
+        {
+            return log.Damage;
+        }
+
+        var hint = log.Settings.RemoteStorageEnable
+            ? ". If tiered storage fails, repair it first: it may have these records, and the partition waits for it"
+            : "";
+        return log.Damage.Append(lostEnd with { Reason = lostEnd.Reason + hint });
+    }
 }

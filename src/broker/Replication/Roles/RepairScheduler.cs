@@ -63,9 +63,8 @@ internal sealed class RepairScheduler(
 
     private bool AllowsUncleanElection => host.Metadata.AllowsUncleanElection(replica.TopicPartition.Topic);
 
-    /// <summary>Null if the log is not tiered, or is a mirror, which fetches lost records again.</summary>
-    private TieredEndCheck? TieredEndCheck =>
-        replica.Log.Settings.RemoteStorageEnable && role.Mirror is null ? host.TieredEndCheck : null;
+    /// <summary>Null if the log is not tiered.</summary>
+    private TieredEndCheck? TieredEndCheck => replica.Log.Settings.RemoteStorageEnable ? host.TieredEndCheck : null;
 
     private bool WaitsForStartingPeers => host.NowMs - _takeoverSinceMs < MaxStartWaitMs && !AllowsUncleanElection;
 

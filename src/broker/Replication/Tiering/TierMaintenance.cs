@@ -35,6 +35,7 @@ public sealed class TierMaintenance : IDisposable
     private readonly ReplicaDirectory _replicas;
     private readonly MetadataStore _metadata;
     private readonly ControllerContact _contact;
+    private readonly ReplicaRepairs _repairs;
     private readonly TimeSpan _interval;
     private readonly TimeProvider _time;
     private readonly WatchedTierStore _store;
@@ -61,6 +62,7 @@ public sealed class TierMaintenance : IDisposable
         ReplicaDirectory replicas,
         MetadataStore metadata,
         ControllerContact contact,
+        ReplicaRepairs repairs,
         ITierStore store,
         TierQuotas quotas,
         TimeSpan interval,
@@ -71,6 +73,7 @@ public sealed class TierMaintenance : IDisposable
         _replicas = replicas;
         _metadata = metadata;
         _contact = contact;
+        _repairs = repairs;
         Quotas = quotas;
         _interval = interval;
         _time = time;
@@ -140,7 +143,9 @@ public sealed class TierMaintenance : IDisposable
     public async Task<bool> DeleteBelowAsync(
         Replica replica, long offset, int leaderEpoch, CancellationToken cancellation)
     {
-        var start = new TierStart(offset, leaderEpoch);
+        // After a start from an old copy of the disks, the store has objects of later epochs than the leader's.
+        var objectEpochs = replica.Tier?.Map.Parts.Select(part => part.Object.LeaderEpoch) ?? [];
+        var start = new TierStart(offset, objectEpochs.Append(leaderEpoch).Max());
         if (replica.Tier?.HasStartMark(start) != true)
         {
             try
@@ -195,8 +200,9 @@ public sealed class TierMaintenance : IDisposable
     }
 
     /// <summary>Finds where the store's continuation of a replica's log ends; 0 if the store has none.</summary>
+    /// <param name="minLeaderEpoch">Records of earlier epochs do not count.</param>
     /// <exception cref="TierStoreException">The store cannot be used.</exception>
-    internal async Task<long> FindEndAsync(Replica replica, CancellationToken cancellation)
+    internal async Task<long> FindEndAsync(Replica replica, int minLeaderEpoch, CancellationToken cancellation)
     {
         await _endQueries.WaitAsync(cancellation).ConfigureAwait(false);
         try
@@ -207,9 +213,9 @@ public sealed class TierMaintenance : IDisposable
                 throw new TierStoreException("it cannot be reached", cause: null);
             }
 
-            var latestEpoch = replica.Log.LeaderEpochs.Latest ?? int.MinValue;
             return await TieredPartition.FindEndAsync(
-                _context, replica.Id.TopicId, replica.Id.Partition, latestEpoch, cancellation).ConfigureAwait(false);
+                _context, replica.Id.TopicId, replica.Id.Partition, replica.Log, minLeaderEpoch, cancellation)
+                .ConfigureAwait(false);
         }
         finally
         {
@@ -283,22 +289,42 @@ public sealed class TierMaintenance : IDisposable
     {
         if (replica.WaitsForTieredStorage)
         {
-            var end = await FindEndAsync(replica, cancellation).ConfigureAwait(false);
+            var end = await FindEndAsync(replica, minLeaderEpoch: int.MinValue, cancellation).ConfigureAwait(false);
             replica.Actor.Tell(new ReplicaActor.StoreEnds(end), ActorRefs.NoSender);
         }
 
         if (replica.Leadership is { IsLeader: true } leadership)
         {
-            replica.Tier = await TieredPartition.OpenAsync(
+            var startBeforeListing = replica.Log.LogStartOffset;
+            var tier = await TieredPartition.OpenAsync(
                 _context, replica.Id.TopicId, replica.Id.Partition, leadership.Epoch, replica.Log,
                 replica.Waiters.Wake, cancellation)
                 .ConfigureAwait(false);
+            ReportGap(replica, tier, startBeforeListing);
+            replica.Tier = tier;
             replica.Waiters.Wake();
             _replicas.Changed.Notify();
             _copyLoop.WakeUp();
         }
 
         return false;
+    }
+
+    /// <param name="tier">A new listing, which the replica does not have yet.</param>
+    private void ReportGap(Replica replica, TieredPartition tier, long localStart)
+    {
+        if (tier.Map.FindGap(localStart) is not { } gap)
+        {
+            return;
+        }
+
+        // DeleteRecords moves the local start before it marks the store.
+        var isFirstListing = replica.Tier is null;
+        var mayAwaitStartMark = gap.To == localStart && !isFirstListing;
+        if (!mayAwaitStartMark)
+        {
+            _repairs.OnTierGap(replica, gap.From, gap.To);
+        }
     }
 
     private async Task RetryStartMarkAsync(Replica replica, CancellationToken cancellation)
@@ -350,6 +376,12 @@ public sealed class TierMaintenance : IDisposable
             {
                 _listingLoop.WakeUp();
                 return false;
+            }
+
+            // To a leader that was replaced unnoticed, its successor's objects would look like a conflict.
+            if (tier.ConflictOffset is { } conflictOffset && _contact.IsRecent)
+            {
+                _repairs.OnTierConflict(replica, conflictOffset);
             }
 
             // The quota applies to whole segments, as in Kafka: a segment that exceeds it delays the next one.

@@ -121,8 +121,8 @@ public sealed class TierLoopTests
         var node = cluster.Nodes[1];
         var quotas = new TierQuotas(new ConfigResolver(cluster.Settings, 1), TimeProvider.System);
         var upkeep = new TierMaintenance(
-            node.Host.Directory, node.Metadata, node.Host.Contact, store, quotas, TimeSpan.FromHours(1),
-            TimeProvider.System, TimeProvider.System, NullLogger.Instance);
+            node.Host.Directory, node.Metadata, node.Host.Contact, node.Host.Repairs, store, quotas,
+            TimeSpan.FromHours(1), TimeProvider.System, TimeProvider.System, NullLogger.Instance);
         upkeep.Start();
         return upkeep;
     }

@@ -94,12 +94,70 @@ public sealed class TieredLossTests : IAsyncLifetime
     [Fact]
     public async Task A_node_from_an_old_copy_of_its_whole_disk_continues_after_the_store()
     {
-        Directory.Delete(Data, recursive: true);
-        CopyFolder(PathOf(Copy.Early), Data);
+        ReplaceDisk(Copy.Early);
 
         await StartNodeAsync();
 
         await AssertLogContinuesAtAsync(StoreEnd);
+    }
+
+    [Fact]
+    public async Task A_node_from_an_old_copy_can_delete_records_that_a_later_epoch_has_tiered()
+    {
+        // Each start raises the leader epoch.
+        await StartNodeAsync();
+        await _cluster.StopAsync(1);
+        await StartNodeAsync();
+        await MoveAllRecordsToStoreAsync();
+        await _cluster.StopAsync(1);
+        ReplaceDisk(Copy.Early);
+        await StartNodeAsync();
+        Assert.Equal(LatestEnd, Wire.Append(Batches.Plain()));
+        await Wait.UntilAsync(() => _cluster[1].Replicas.Find(Partition)!.Tier is not null);
+
+        await using var client = _cluster[1].CreateClient();
+        await client.Admin.DeleteRecordsAsync(Partition, before: 5);
+
+        Assert.Equal([5, LatestEnd], await ReadOffsetsUpToAsync(LatestEnd));
+    }
+
+    [Fact]
+    public async Task Records_that_an_old_copy_takes_while_the_store_fails_raise_an_alert_and_stay_on_the_disk()
+    {
+        ReplaceDisk(Copy.Early);
+        Directory.Move(Store, UnmountedStore);
+        await StartNodeAsync();
+        var batch = Batches.Plain(valueBytes: 77);
+        Assert.Equal(EarlyEnd, Wire.Append(batch));
+
+        Directory.Move(UnmountedStore, Store);
+        await WhenLossIsReportedAsync("Resolve a conflict");
+        await _cluster.StopAsync(1);
+        await StartNodeAsync();
+
+        await WhenLossIsReportedAsync("Resolve a conflict");
+        Assert.Equal(RecordBatchHeader.ComputeCrc(batch), RecordBatchHeader.ComputeCrc(Wire.Read(EarlyEnd).Single()));
+
+        // The manual's remedy.
+        await _cluster.StopAsync(1);
+        Directory.Delete(Path.Combine(Data, LogFolder), recursive: true);
+        await StartNodeAsync();
+        await AssertLogContinuesAtAsync(StoreEnd);
+    }
+
+    [Fact]
+    public async Task A_missing_object_that_cuts_off_older_ones_raises_an_alert()
+    {
+        await StartNodeAsync();
+        await MoveAllRecordsToStoreAsync();
+        await _cluster.StopAsync(1);
+        Array.ForEach(Directory.GetFiles(Store, $"{StoreEnd:D20}_*", SearchOption.AllDirectories), File.Delete);
+
+        await StartNodeAsync();
+
+        await WhenLossIsReportedAsync("has no object");
+        var range = Assert.Single(_cluster[1].Replicas.Repairs.Damage).Range;
+        Assert.Equal((StoreEnd, LatestEnd), (range.From, range.To));
     }
 
     [Fact]
@@ -162,6 +220,10 @@ public sealed class TieredLossTests : IAsyncLifetime
         await StartNodeAsync();
         Assert.Equal(expected, await ReadOffsetsUpToAsync(offset));
     }
+
+    private Task WhenLossIsReportedAsync(string reason) => Wait.UntilAsync(
+        () => _cluster[1].Replicas.Repairs.Damage.Any(
+            damage => damage.Range.Reason.Contains(reason, StringComparison.Ordinal)));
 
     private async Task<List<long>> ReadOffsetsUpToAsync(long last)
     {
@@ -226,6 +288,12 @@ public sealed class TieredLossTests : IAsyncLifetime
     {
         await _cluster.StopAsync(1);
         CopyFolder(Data, PathOf(copy));
+    }
+
+    private void ReplaceDisk(Copy copy)
+    {
+        Directory.Delete(Data, recursive: true);
+        CopyFolder(PathOf(copy), Data);
     }
 
     /// <summary>Leaves the disk as a crash with these files would.</summary>
