@@ -84,7 +84,7 @@ public sealed class ReplicaHost : IDisposable
             Tiers = new TierMaintenance(
                 Directory, metadata, Contact, Repairs, tierStore, quotas, Settings.TierInterval, time, RecordTime,
                 logger);
-            TieredEndCheck = new TieredEndCheck(Tiers, Metadata, Repairs, time, logger);
+            TieredEndCheck = new TieredEndCheck(Tiers, Metadata, Repairs, logger);
         }
 
         foreach (var (path, error) in directories.Failures)

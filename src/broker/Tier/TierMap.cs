@@ -86,23 +86,6 @@ public sealed class TierMap
         return reachesLocalLog ? _runStartOffsets[index] : localStart;
     }
 
-    /// <summary>The offset after the last record of an epoch or a later one; null if there is none.</summary>
-    /// <remarks>Records that follow those of a later epoch were given up in an unclean election, and do not count.</remarks>
-    internal long? FindEndOffset(int minLeaderEpoch)
-    {
-        long? endOffset = null;
-        foreach (var part in _parts)
-        {
-            if (part.Object.LastEpoch >= minLeaderEpoch)
-            {
-                minLeaderEpoch = part.Object.LastEpoch;
-                endOffset = part.To;
-            }
-        }
-
-        return endOffset;
-    }
-
     /// <summary>The missing offsets that keep consumers from older parts; null if there are none.</summary>
     public (long From, long To)? FindGap(long localStart)
     {

@@ -7,40 +7,108 @@ namespace Milena.Tier;
 public sealed partial class TieredPartition
 {
     /// <summary>
-    /// From this offset on, the store may have other records than the log, and a copy would not replace them. Null if
+    /// From this offset on, the store may have other records than the log. Nothing is copied or deleted then. Null if
     /// there is no sign of that.
     /// </summary>
-    /// <remarks>A cluster that starts from old copies of its disks uses leader epochs a second time.</remarks>
+    /// <remarks>An old copy of a disk uses offsets a second time, and one of the metadata also leader epochs.</remarks>
     public long? ConflictOffset { get; private set; }
 
     /// <summary>
     /// Finds the offset after the last record with which the store continues a log, or else after the last deleted one.
+    /// It is 0 if there is neither.
     /// </summary>
-    /// <param name="minLeaderEpoch">
-    /// Records of earlier epochs do not count: an unclean election or a failback has given them up.
-    /// </param>
-    /// <returns>0 if the store does not continue the log.</returns>
-    public static async Task<long> FindEndAsync(
-        TierContext context, Guid topicId, int partition, Log log, int minLeaderEpoch, CancellationToken cancellation)
+    public static async Task<TierEnd> FindEndAsync(
+        TierContext context, Guid topicId, int partition, Log log, LogTail tail, CancellationToken cancellation)
     {
         var folder = TierObject.FolderOf(topicId, partition);
         var stored = await context.Store.ListAsync(folder, cancellation).ConfigureAwait(false);
-        var tier = new TieredPartition(context, folder, log.TopicPartition.Topic, minLeaderEpoch, stored, () => { });
-        var endOffset = tier.Map.FindEndOffset(minLeaderEpoch) ?? tier.FindLastStartMark(minLeaderEpoch);
-        if (endOffset <= log.LogEndOffset)
-        {
-            return endOffset;
-        }
-
-        var hasDiverged = await tier.HasOtherBatchAsync(log, log.LogEndOffset - 1, cancellation).ConfigureAwait(false);
-        return hasDiverged ? 0 : endOffset;
+        var tier = new TieredPartition(context, folder, log.TopicPartition.Topic, tail.LastEpoch, stored, () => { });
+        var endOffset = tier.FindEndOffset(tail);
+        var holdsLog = endOffset > tail.EndOffset && await tier.HoldsLogAsync(log, cancellation).ConfigureAwait(false);
+        return new TierEnd(endOffset, holdsLog);
     }
 
-    private long FindLastStartMark(int minLeaderEpoch) => _startMarks
-        .Where(start => start.LeaderEpoch >= minLeaderEpoch)
-        .Select(start => start.Offset)
-        .DefaultIfEmpty()
-        .Max();
+    /// <summary>Sets <see cref="ConflictOffset"/> if the store continues a log beyond where it began to lead.</summary>
+    /// <remarks>Call it before this object is used.</remarks>
+    public void CheckFormerTail(LogTail tail)
+    {
+        if (FindEndOffset(tail) > tail.EndOffset)
+        {
+            _copiedTo = Math.Min(_copiedTo, tail.EndOffset);
+            ConflictOffset ??= tail.EndOffset;
+        }
+    }
+
+    /// <summary>The missing offsets that cut off older, unexpired records; null if there are none.</summary>
+    public (long From, long To)? FindGap(long localStart, LogSettings settings)
+    {
+        if (Map.FindGap(localStart) is not { } gap)
+        {
+            return null;
+        }
+
+        var lastCutOffObject = Map.Find(gap.From - 1)!.Value.Object;
+        return IsTooOld(lastCutOffObject, settings, _context.Time.GetUtcNow().ToUnixTimeMilliseconds()) ? null : gap;
+    }
+
+    private long FindEndOffset(LogTail tail)
+    {
+        if (FindLastPart(tail.LastEpoch) is not { } lastPart)
+        {
+            var marks = _startMarks.Where(start => start.LeaderEpoch >= tail.LastEpoch);
+            return marks.Select(start => start.Offset).DefaultIfEmpty().Max();
+        }
+
+        if (tail.Cut is { } cut && lastPart.Object.LastEpoch <= cut.Epoch)
+        {
+            return Math.Min(lastPart.To, cut.EndOffset);
+        }
+
+        return lastPart.To;
+    }
+
+    /// <summary>The last part that ends with this epoch or a later one, and that no election gave up.</summary>
+    private TierPart? FindLastPart(int minEpoch)
+    {
+        TierPart? lastPart = null;
+        foreach (var part in Map.Parts)
+        {
+            if (lastPart is { } previous && part.Object.LastEpoch < previous.Object.LastEpoch)
+            {
+                // Epochs also fall after a start from old metadata. But then no records were replaced.
+                minEpoch = ReplacesEarlierEpoch(previous) ? previous.Object.LastEpoch : minEpoch;
+            }
+
+            if (part.Object.LastEpoch >= minEpoch)
+            {
+                lastPart = part;
+            }
+        }
+
+        return lastPart;
+    }
+
+    /// <summary>Whether another object has a record of an earlier epoch at the part's last offset.</summary>
+    private bool ReplacesEarlierEpoch(TierPart part) => Array.Exists(
+        _listedObjects,
+        other => other.Start < part.To && other.End >= part.To && other.LastEpoch < part.Object.LastEpoch);
+
+    private async Task<bool> HoldsLogAsync(Log log, CancellationToken cancellation)
+    {
+        if (log.LogStartOffset == log.LogEndOffset)
+        {
+            return true;
+        }
+
+        var lacksLocalRecords = Map.FindGap(log.LogEndOffset) is { } gap && gap.To > log.LogStartOffset;
+        if (lacksLocalRecords || ReadLocalHeader(log, log.LogEndOffset - 1) is not { } local)
+        {
+            return false;
+        }
+
+        var stored = await ReadStoredHeaderAsync(log.LogEndOffset - 1, cancellation).ConfigureAwait(false);
+        return stored is { } other && IsSameBatch(local, other);
+    }
 
     private async Task CompareWithLogAsync(Log log, CancellationToken cancellation)
     {
@@ -106,8 +174,11 @@ public sealed partial class TieredPartition
         }
 
         var stored = await ReadStoredHeaderAsync(offset, cancellation).ConfigureAwait(false);
-        return stored is { RecordCount: > 0 } other && (other.BaseOffset, other.Crc) != (local.BaseOffset, local.Crc);
+        return stored is { RecordCount: > 0 } other && !IsSameBatch(local, other);
     }
+
+    private static bool IsSameBatch(RecordBatchHeader first, RecordBatchHeader second) =>
+        first.BaseOffset == second.BaseOffset && first.Crc == second.Crc;
 
     private static RecordBatchHeader? ReadLocalHeader(Log log, long offset)
     {
@@ -128,12 +199,12 @@ public sealed partial class TieredPartition
         try
         {
             var index = await ReadIndexAsync(part.Object, cancellation).ConfigureAwait(false);
-            chunk = await ReadChunkAsync(part.Object.RecordsName(_folder), index.Chunks[index.Find(offset)], cancellation)
-                .ConfigureAwait(false);
+            var name = part.Object.RecordsName(_folder);
+            chunk = await ReadChunkAsync(name, index.Chunks[index.Find(offset)], cancellation).ConfigureAwait(false);
         }
-        catch (InvalidDataException)
+        catch (Exception e) when (e is InvalidDataException or FileNotFoundException)
         {
-            // A damaged object proves nothing. Its readers report it.
+            // A damaged or deleted object proves nothing. Its readers report it.
             return null;
         }
 

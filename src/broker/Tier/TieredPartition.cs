@@ -20,6 +20,7 @@ public sealed partial class TieredPartition
     /// </summary>
     private readonly List<string> _unmappedNames;
     private readonly TierStart[] _startMarks;
+    private readonly TierObject[] _listedObjects;
     private TierMap _map;
     private long _copiedTo;
     private volatile bool _isStale;
@@ -47,7 +48,8 @@ public sealed partial class TieredPartition
             start => _startMarks.Any(other => other != start && other.Covers(start)));
         _namesToDelete.AddRange(supersededMarks.Select(start => start.Name(folder)));
 
-        _map = TierMap.Of(TierObject.In(folder, stored), _startMarks);
+        _listedObjects = [.. TierObject.In(folder, stored)];
+        _map = TierMap.Of(_listedObjects, _startMarks);
         var mappedNames = _map.Parts
             .SelectMany(part => new[] { part.Object.RecordsName(folder), part.Object.IndexName(folder) })
             .ToHashSet();
@@ -185,6 +187,12 @@ public sealed partial class TieredPartition
     /// <summary>Deletes the oldest objects that exceed <c>retention.ms</c> or <c>retention.bytes</c>.</summary>
     public async Task ExpireAsync(Log log, CancellationToken cancellation)
     {
+        // The objects are the evidence of a conflict, and the operator may still want their records.
+        if (ConflictOffset is not null)
+        {
+            return;
+        }
+
         var settings = log.Settings;
         var nowMs = _context.Time.GetUtcNow().ToUnixTimeMilliseconds();
         ExpireMappedObjects(log, settings, nowMs);

@@ -31,9 +31,10 @@ public sealed class SecuredClusterTests : IDisposable
         await Task.WhenAll(Enumerable.Range(1, 3).Select(number => StartAsync(number, firstPort, firstClusterPort)));
         var server = string.Join(',', Enumerable.Range(0, 3).Select(node => $"127.0.0.1:{firstPort + node}"));
         string[] client = ["--server", server, "--command-config", "client.properties"];
-        // The command prints nothing if an attempt that reported an error, as during an election, has created the topic.
+        // During an election, a failed attempt may create the topic. Later attempts then print nothing.
         await Wait.UntilAsync(
-            () => RunAsync(["topic", "create", "orders", "--if-not-exists", .. client]), result => result.ExitCode == 0);
+            () => RunAsync(["topic", "create", "orders", "--if-not-exists", .. client]),
+            result => result.ExitCode == 0);
         // Retry, because the node that responds may not have received the new topic's metadata yet.
         await UntilPrintedAsync("orders", ["topic", "list", .. client]);
 

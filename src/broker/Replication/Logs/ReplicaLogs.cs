@@ -60,12 +60,6 @@ public sealed class ReplicaLogs(
         {
             _vanishedLogs[id] = true;
         }
-
-        // An old copy of a disk looks complete. A takeover compares it with the store, which shows what it lacks.
-        foreach (var log in All.Where(log => log.Settings.RemoteStorageEnable))
-        {
-            log.MarkIncomplete(log.ExpectedEndOffset);
-        }
     }
 
     /// <returns>True, once, if the replica's log was missing at the start together with its checkpoints.</returns>

@@ -21,9 +21,6 @@ internal sealed record Takeover(
     public required bool AllowsUncleanElection { get; init; }
 
     public required TakeoverHistory History { get; init; }
-
-    /// <summary>Null if the log need not be compared with tiered storage.</summary>
-    public required TieredEndCheck? TieredEndCheck { get; init; }
 }
 
 /// <summary>
@@ -33,8 +30,13 @@ internal sealed record Takeover(
 /// Records are taken only from a log with the same history of leader epochs, and only where this log has none or cannot
 /// read its own. The actor makes every change of the log.
 /// </remarks>
+/// <param name="tieredEndCheck">Null unless the log is tiered, and this broker has a store.</param>
 internal sealed class RepairAttempt(
-    ReplicaRepairs repairs, Replica replica, IReadOnlyList<int> otherBrokers, Takeover? takeover)
+    ReplicaRepairs repairs,
+    Replica replica,
+    IReadOnlyList<int> otherBrokers,
+    Takeover? takeover,
+    TieredEndCheck? tieredEndCheck)
 {
     private const long NoSegment = -1;
 
@@ -88,6 +90,13 @@ internal sealed class RepairAttempt(
     /// <returns>False while a replica that may have more has not responded.</returns>
     private async Task<bool> TryCatchUpWithPeersAsync(Takeover takeoverOptions)
     {
+        // A log that was closed cleanly needs its peers only if the store shows that it lacks records.
+        if (!_log.MayBeIncomplete && tieredEndCheck is not null)
+        {
+            var isChecked = await TryContinueAfterTieredStorageAsync(takeoverOptions).ConfigureAwait(false);
+            return isChecked && !_log.MayBeIncomplete;
+        }
+
         var responses = await QueryPeersAsync(takeoverOptions.LeaderEpoch).ConfigureAwait(false);
         HasMetStartingPeer = responses.Any(response => response.IsStarting);
         var reportedLogs = responses.Select(response => response.Log).OfType<PeerLog>().ToList();
@@ -160,15 +169,13 @@ internal sealed class RepairAttempt(
     /// <remarks>The peers come first, because they also have the newest records and the producers' state.</remarks>
     private Task<bool> TryContinueAfterTieredStorageAsync(Takeover takeoverOptions)
     {
-        if (takeoverOptions.TieredEndCheck is not { } check)
+        if (tieredEndCheck is null)
         {
             return Task.FromResult(true);
         }
 
-        return check.TryContinueAfterStoreAsync(
-            replica,
-            isMirror: !takeoverOptions.KeepsOffsets,
-            change => TryChangeLogAsync(change, takeoverOptions.LeaderEpoch));
+        return tieredEndCheck.TryContinueAfterStoreAsync(
+            replica, takeoverOptions, change => TryChangeLogAsync(change, takeoverOptions.LeaderEpoch));
     }
 
     /// <summary>
@@ -384,7 +391,7 @@ internal sealed class RepairAttempt(
         }
 
         // The store may have the missing segment. That is known once this replica leads and has listed the store.
-        var isStoreUnlisted = _log.Settings.RemoteStorageEnable && replica.Tier is null;
+        var isStoreUnlisted = tieredEndCheck is not null && replica.Tier is null;
         if (isStoreUnlisted && otherBrokers.Count == 0 && _log.HasLostFirstSegment)
         {
             return;
@@ -463,12 +470,12 @@ internal sealed class RepairAttempt(
         return false;
     }
 
-    /// <summary>Consumers reach the records in tiered storage only if no offset is missing up to the log's start.</summary>
+    /// <summary>Consumers reach tiered records only if no offset is missing up to the log's start.</summary>
     private bool MayCutOffTieredRecords(long newStartOffset)
     {
         if (replica.Tier is not { } tier)
         {
-            return _log.Settings.RemoteStorageEnable;
+            return tieredEndCheck is not null;
         }
 
         var hasOlderRecordsInStore = tier.StartOffset(_log.LogStartOffset) < _log.LogStartOffset;

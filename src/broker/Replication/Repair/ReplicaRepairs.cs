@@ -43,6 +43,7 @@ public sealed class ReplicaRepairs : IDisposable
         LostRecords,
         LostMarker,
         CutByFollower,
+        TierGap,
     }
 
     private sealed record Loss(ReplicaId Id, DamagedRange Range, DamageKind Kind, LostMarker? Marker = null);
@@ -172,14 +173,18 @@ public sealed class ReplicaRepairs : IDisposable
     /// <summary>Reports once that neither the disk nor tiered storage has some offsets.</summary>
     internal void OnTierGap(Replica replica, long from, long to)
     {
-        const string reason =
-            "tiered storage has no object for them, and its older records are unreadable until it has one";
-        var range = new DamagedRange(from, to, reason);
-        if (!_losses.Contains(new Loss(replica.Id, range, DamageKind.LostRecords)))
+        const string reason = "tiered storage has no object for them, so its older records are unreadable too. "
+            + "If a deletion of these records was interrupted, repeat it";
+        var loss = new Loss(replica.Id, new DamagedRange(from, to, reason), DamageKind.TierGap);
+        if (!_losses.Contains(loss))
         {
-            OnLost(replica, range);
+            AddLoss(loss);
+            ReplicationEvents.RecordsLost(_logger, replica.TopicPartition, from, to - 1, reason);
         }
     }
+
+    internal void WithdrawTierGaps(Replica replica) => ImmutableInterlocked.Update(
+        ref _losses, losses => losses.RemoveAll(loss => loss.Id == replica.Id && loss.Kind == DamageKind.TierGap));
 
     internal void OnTierConflict(Replica replica, long offset)
     {

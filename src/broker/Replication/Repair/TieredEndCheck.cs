@@ -4,29 +4,32 @@ using Milena.Tier;
 
 namespace Milena.Replication;
 
+/// <summary>The end of a log that leads in an epoch, although tiered storage may continue it.</summary>
+internal sealed record UncheckedTail(int LeaderEpoch, LogTail Tail);
+
 /// <summary>
 /// The step of a takeover that compares the log's end with tiered storage. A log that ends below the store's end has
 /// lost records that the store still has. If it continued there, its new records would replace them.
 /// </summary>
 internal sealed class TieredEndCheck(
-    TierMaintenance tiers, ReplicaMetadata metadata, ReplicaRepairs repairs, TimeProvider time, ILogger logger)
+    TierMaintenance tiers, ReplicaMetadata metadata, ReplicaRepairs repairs, ILogger logger)
 {
     /// <summary>How long a log that knows of no loss waits for a slow store, before it leads without it.</summary>
     private static readonly TimeSpan MaxWait = TimeSpan.FromSeconds(30);
 
-    /// <summary>Empties a log that ends below the store's end, and starts it there. The store has its records.</summary>
-    /// <param name="isMirror">A mirror fetches the records beyond the store's end again, so none is lost.</param>
+    /// <summary>Starts a shorter log over at the store's end, if the store has the log's records.</summary>
     /// <param name="tryChangeLog">Has the replica's actor make a change. Returns false if it was not made.</param>
     /// <returns>False if the takeover has to try again.</returns>
     public async Task<bool> TryContinueAfterStoreAsync(
-        Replica replica, bool isMirror, Func<Action<Log>, Task<bool>> tryChangeLog)
+        Replica replica, Takeover takeover, Func<Action<Log>, Task<bool>> tryChangeLog)
     {
+        var tail = DescribeTail(replica);
         var hasLostEnd = ReplicaRepairs.FindLostEnd(replica.Log) is not null;
-        long storeEnd;
+        TierEnd storeEnd;
         try
         {
-            storeEnd = await FindStoreEndAsync(replica, hasLostEnd ? Timeout.InfiniteTimeSpan : MaxWait)
-                .ConfigureAwait(false);
+            var timeout = hasLostEnd ? Timeout.InfiniteTimeSpan : MaxWait;
+            storeEnd = await tiers.FindEndAsync(replica, tail, timeout, repairs.Stopping).ConfigureAwait(false);
         }
         catch (TierStoreException) when (hasLostEnd)
         {
@@ -36,55 +39,52 @@ internal sealed class TieredEndCheck(
         catch (Exception e) when (e is TierStoreException or TimeoutException)
         {
             ReplicationEvents.TierNotCompared(logger, replica.TopicPartition, e.Message);
+            replica.UncheckedTail = new UncheckedTail(takeover.LeaderEpoch, tail);
             return true;
         }
 
-        if (storeEnd <= replica.Log.LogEndOffset)
+        if (storeEnd.Offset <= tail.EndOffset)
         {
             return true;
         }
 
-        if (!await tryChangeLog(log => log.TruncateFullyAndStartAt(storeEnd)).ConfigureAwait(false))
+        if (!storeEnd.HoldsLog)
+        {
+            // Each may have records that the other lacks. The leader keeps both, and reports the conflict.
+            replica.UncheckedTail = new UncheckedTail(takeover.LeaderEpoch, tail);
+            return true;
+        }
+
+        if (!await tryChangeLog(log => StartOver(log, storeEnd.Offset)).ConfigureAwait(false))
         {
             return false;
         }
 
-        ReplicationEvents.ContinuesAfterTier(logger, replica.TopicPartition, storeEnd);
-        // The takeover reports a known range next.
-        if (ReplicaRepairs.FindLostEnd(replica.Log) is null && !isMirror)
+        ReplicationEvents.ContinuesAfterTier(logger, replica.TopicPartition, storeEnd.Offset);
+        // The takeover reports a known range next. A mirror, which keeps no offsets unused, fetches the records again.
+        if (ReplicaRepairs.FindLostEnd(replica.Log) is null && takeover.KeepsOffsets)
         {
-            repairs.OnTailLost(replica, storeEnd, "its disk lacked records, and tiered storage ends there");
+            repairs.OnTailLost(replica, storeEnd.Offset, "its disk lacked records, and tiered storage ends there");
         }
 
         return true;
     }
 
-    /// <summary>The lowest epoch of a record that can follow the log's end.</summary>
-    private int FindMinLeaderEpoch(Replica replica)
+    private static void StartOver(Log log, long offset)
     {
-        var latestEpoch = replica.Log.LeaderEpochs.Latest ?? int.MinValue;
-        // A crash forgets an epoch without records, so the log may not show that a failback has cut it on purpose.
-        if (metadata.FindTruncation(replica.Id) is { } truncation && truncation.Offset == replica.Log.LogEndOffset)
-        {
-            return Math.Max(latestEpoch, truncation.LeaderEpoch + 1);
-        }
-
-        return latestEpoch;
+        // Other replicas may have records beyond the store's end.
+        log.MarkIncomplete(log.ExpectedEndOffset);
+        log.TruncateFullyAndStartAt(offset);
     }
 
-    private async Task<long> FindStoreEndAsync(Replica replica, TimeSpan timeout)
+    private LogTail DescribeTail(Replica replica)
     {
-        using var query = CancellationTokenSource.CreateLinkedTokenSource(repairs.Stopping);
-        try
+        var tail = new LogTail(replica.Log.LogEndOffset, replica.Log.LeaderEpochs.Latest ?? int.MinValue);
+        if (metadata.FindTruncation(replica.Id) is not { } truncation)
         {
-            // A hanging file system ignores the cancellation.
-            return await tiers.FindEndAsync(replica, FindMinLeaderEpoch(replica), query.Token)
-                .WaitAsync(timeout, time, repairs.Stopping)
-                .ConfigureAwait(false);
+            return tail;
         }
-        finally
-        {
-            await query.CancelAsync().ConfigureAwait(false);
-        }
+
+        return tail with { Cut = new EpochEnd(truncation.LeaderEpoch, truncation.Offset) };
     }
 }

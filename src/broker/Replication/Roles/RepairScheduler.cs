@@ -55,6 +55,9 @@ internal sealed class RepairScheduler(
     private bool _isFollowerPaused;
     private int _failedAttempts;
 
+    /// <summary>An old copy of a disk looks complete. Only tiered storage can show that it lacks records.</summary>
+    private bool _mayBeBehindStore = replica.Log.Settings.RemoteStorageEnable && host.Tiers is not null;
+
     /// <summary>Where the last repair, or the start of the actor, has left the log start offset.</summary>
     public long RepairedStartOffset { get; private set; } = replica.Log.LogStartOffset;
 
@@ -63,7 +66,7 @@ internal sealed class RepairScheduler(
 
     private bool AllowsUncleanElection => host.Metadata.AllowsUncleanElection(replica.TopicPartition.Topic);
 
-    /// <summary>Null if the log is not tiered.</summary>
+    /// <summary>Null unless the log is tiered, and this broker has a store.</summary>
     private TieredEndCheck? TieredEndCheck => replica.Log.Settings.RemoteStorageEnable ? host.TieredEndCheck : null;
 
     private bool WaitsForStartingPeers => host.NowMs - _takeoverSinceMs < MaxStartWaitMs && !AllowsUncleanElection;
@@ -92,7 +95,7 @@ internal sealed class RepairScheduler(
         var isIntactSoleReplica = isSoleReplicaWithoutLostEnd && !log.NeedsRepair && TieredEndCheck is null;
         if (registration.Isr.Length > 1 || registration.LeaderEpoch == 0 || isIntactSoleReplica)
         {
-            log.MarkComplete();
+            MarkComplete();
         }
     }
 
@@ -109,7 +112,7 @@ internal sealed class RepairScheduler(
     }
 
     public bool IsInIsrButMayBeIncomplete(PartitionRegistration registration) =>
-        replica.Log.MayBeIncomplete && registration.Isr.Contains(replica.Id.BrokerId);
+        (replica.Log.MayBeIncomplete || _mayBeBehindStore) && registration.Isr.Contains(replica.Id.BrokerId);
 
     public void BeginTakeover(Assign assign)
     {
@@ -161,7 +164,7 @@ internal sealed class RepairScheduler(
             .OrderBy(id => id != registration.Leader)
             .ToArray();
         var takeover = PendingTakeover is { } assign ? CreateTakeover(assign) : null;
-        var attempt = new RepairAttempt(host.Repairs, replica, otherBrokers, takeover);
+        var attempt = new RepairAttempt(host.Repairs, replica, otherBrokers, takeover, TieredEndCheck);
         attempt.RunAsync().PipeTo(
             replica.Actor,
             success: () => new RepairEnded(replica, attempt.CaughtUpInEpoch, attempt.HasMetStartingPeer, Failure: null),
@@ -185,7 +188,7 @@ internal sealed class RepairScheduler(
 
         if (PendingTakeover is { } assign && ended.MayLeadInEpoch == assign.Registration.LeaderEpoch)
         {
-            replica.Log.MarkComplete();
+            MarkComplete();
             _history = new TakeoverHistory();
             _attemptedEpoch = null;
             _failedAttempts = 0;
@@ -266,6 +269,12 @@ internal sealed class RepairScheduler(
         }
     }
 
+    private void MarkComplete()
+    {
+        _mayBeBehindStore = false;
+        replica.Log.MarkComplete();
+    }
+
     private void ReportBatchesCutByRecovery()
     {
         var log = replica.Log;
@@ -303,7 +312,6 @@ internal sealed class RepairScheduler(
     {
         AllowsUncleanElection = AllowsUncleanElection,
         History = _history,
-        TieredEndCheck = TieredEndCheck,
     };
 
     private void ScheduleRetry()

@@ -199,10 +199,12 @@ public sealed class TierMaintenance : IDisposable
         _store.Dispose();
     }
 
-    /// <summary>Finds where the store's continuation of a replica's log ends; 0 if the store has none.</summary>
-    /// <param name="minLeaderEpoch">Records of earlier epochs do not count.</param>
+    /// <inheritdoc cref="TieredPartition.FindEndAsync"/>
+    /// <param name="timeout">It does not include the wait for other partitions' queries.</param>
     /// <exception cref="TierStoreException">The store cannot be used.</exception>
-    internal async Task<long> FindEndAsync(Replica replica, int minLeaderEpoch, CancellationToken cancellation)
+    /// <exception cref="TimeoutException">The store is too slow.</exception>
+    internal async Task<TierEnd> FindEndAsync(
+        Replica replica, LogTail tail, TimeSpan timeout, CancellationToken cancellation)
     {
         await _endQueries.WaitAsync(cancellation).ConfigureAwait(false);
         try
@@ -213,9 +215,9 @@ public sealed class TierMaintenance : IDisposable
                 throw new TierStoreException("it cannot be reached", cause: null);
             }
 
-            return await TieredPartition.FindEndAsync(
-                _context, replica.Id.TopicId, replica.Id.Partition, replica.Log, minLeaderEpoch, cancellation)
-                .ConfigureAwait(false);
+            var query = TieredPartition.FindEndAsync(
+                _context, replica.Id.TopicId, replica.Id.Partition, replica.Log, tail, cancellation);
+            return await query.WaitAsync(timeout, _time, cancellation).ConfigureAwait(false);
         }
         finally
         {
@@ -289,8 +291,11 @@ public sealed class TierMaintenance : IDisposable
     {
         if (replica.WaitsForTieredStorage)
         {
-            var end = await FindEndAsync(replica, minLeaderEpoch: int.MinValue, cancellation).ConfigureAwait(false);
-            replica.Actor.Tell(new ReplicaActor.StoreEnds(end), ActorRefs.NoSender);
+            var emptyTail = new LogTail(EndOffset: 0, LastEpoch: int.MinValue);
+            var end = await TieredPartition.FindEndAsync(
+                _context, replica.Id.TopicId, replica.Id.Partition, replica.Log, emptyTail, cancellation)
+                .ConfigureAwait(false);
+            replica.Actor.Tell(new ReplicaActor.StoreEnds(end.Offset), ActorRefs.NoSender);
         }
 
         if (replica.Leadership is { IsLeader: true } leadership)
@@ -300,6 +305,7 @@ public sealed class TierMaintenance : IDisposable
                 _context, replica.Id.TopicId, replica.Id.Partition, leadership.Epoch, replica.Log,
                 replica.Waiters.Wake, cancellation)
                 .ConfigureAwait(false);
+            CheckFormerTail(replica, tier);
             ReportGap(replica, tier, startBeforeListing);
             replica.Tier = tier;
             replica.Waiters.Wake();
@@ -310,11 +316,28 @@ public sealed class TierMaintenance : IDisposable
         return false;
     }
 
+    /// <summary>Makes up for a comparison with the store that the takeover has left open.</summary>
+    private static void CheckFormerTail(Replica replica, TieredPartition tier)
+    {
+        if (replica.UncheckedTail is not { } former || former.LeaderEpoch != tier.LeaderEpoch)
+        {
+            return;
+        }
+
+        tier.CheckFormerTail(former.Tail);
+        if (tier.ConflictOffset is null)
+        {
+            // This leader's own copies will soon pass that end.
+            replica.UncheckedTail = null;
+        }
+    }
+
     /// <param name="tier">A new listing, which the replica does not have yet.</param>
     private void ReportGap(Replica replica, TieredPartition tier, long localStart)
     {
-        if (tier.Map.FindGap(localStart) is not { } gap)
+        if (tier.FindGap(localStart, replica.Log.Settings) is not { } gap)
         {
+            _repairs.WithdrawTierGaps(replica);
             return;
         }
 

@@ -146,6 +146,20 @@ public sealed class TieredLossTests : IAsyncLifetime
     }
 
     [Fact]
+    public async Task An_old_log_under_current_metadata_raises_an_alert_when_the_store_returns()
+    {
+        ReplaceFiles(Copy.Early, Copy.Early);
+        Directory.Move(Store, UnmountedStore);
+        await StartNodeAsync();
+        Assert.Equal(EarlyEnd, Wire.Append(Batches.Plain()));
+
+        Directory.Move(UnmountedStore, Store);
+
+        await WhenLossIsReportedAsync("Resolve a conflict");
+        Assert.Equal(EarlyEnd, Assert.Single(_cluster[1].Replicas.Repairs.Damage).Range.From);
+    }
+
+    [Fact]
     public async Task A_missing_object_that_cuts_off_older_ones_raises_an_alert()
     {
         await StartNodeAsync();

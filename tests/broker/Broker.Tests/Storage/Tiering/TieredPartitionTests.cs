@@ -217,63 +217,6 @@ public sealed class TieredPartitionTests
     }
 
     [Fact]
-    public async Task Records_that_an_unclean_election_has_given_up_do_not_continue_a_log_of_a_later_epoch()
-    {
-        var fixture = new LogFixture(Settings);
-        var store = new FaultyStore(fixture.Random);
-        fixture.Append(Batches.Plain(5, 10, fixture.Time.NowMs));
-        await MoveAllAsync(fixture, store);
-
-        Assert.Equal(5, await FindEndAsync(store, fixture, minLeaderEpoch: 0));
-        Assert.Equal(0, await FindEndAsync(store, fixture, minLeaderEpoch: 1));
-
-        // The next leader reuses the offsets, and moves its records to the store too. A crash then forgets its epoch.
-        var successor = new LogFixture(Settings);
-        successor.Append(Batches.Plain(2, 10, successor.Time.NowMs), 1);
-        await MoveAllAsync(successor, store, epoch: 1);
-
-        Assert.Equal(2, await FindEndAsync(store, successor, minLeaderEpoch: int.MinValue));
-    }
-
-    [Theory]
-    [InlineData(0, 0, 3)]
-    [InlineData(0, 0, 8)]
-    [InlineData(2, 1, 3)]
-    [InlineData(2, 1, 8)]
-    [InlineData(1, 1, 3)]
-    public async Task A_log_that_has_reused_epochs_and_offsets_is_not_continued_copied_or_deleted(
-        int storeEpoch, int logEpoch, int logRecords)
-    {
-        var original = new LogFixture(Settings);
-        var store = new FaultyStore(original.Random);
-        original.Append(Batches.Plain(5, 10, original.Time.NowMs), storeEpoch);
-        await MoveAllAsync(original, store, storeEpoch);
-        var restored = new LogFixture(Settings);
-        restored.Append(Batches.Plain(logRecords, 20, restored.Time.NowMs), logEpoch);
-        restored.Log.Roll();
-
-        var tier = await OpenAsync(store, restored, logEpoch);
-
-        Assert.InRange(await FindEndAsync(store, restored, logEpoch), 0, logRecords);
-        Assert.Equal(0, tier.ConflictOffset);
-        Assert.False(await tier.CopyNextAsync(restored.Log, logRecords, CancellationToken.None));
-        Assert.Equal(0, tier.GetDeletableEndOffset(restored.Log));
-    }
-
-    [Theory]
-    [InlineData(30, 10L, 20L)]
-    [InlineData(25, 10L, 20L)]
-    [InlineData(35, 30L, 35L)]
-    [InlineData(10, null, null)]
-    [InlineData(0, null, null)]
-    public void The_gap_that_cuts_off_older_objects_is_found(long localStart, long? from, long? to)
-    {
-        var gap = TierMap.Of([new(0, 10, 0, 0, 0, 1), new(20, 30, 0, 0, 0, 1)]).FindGap(localStart);
-
-        Assert.Equal((from, to), (gap?.From, gap?.To));
-    }
-
-    [Fact]
     public async Task With_copying_disabled_local_records_stay_for_the_full_retention_and_expire_after_remote_ones()
     {
         var fixture = new LogFixture(Settings with { RetentionMs = 3 * Day });
@@ -376,9 +319,9 @@ public sealed class TieredPartitionTests
     private const long Day = 86_400_000;
 
     /// <summary>Advances the clock by a day, copies all segments to the store and deletes them locally.</summary>
-    private static async Task<TieredPartition> MoveAllAsync(LogFixture fixture, FaultyStore store, int epoch = 0)
+    private static async Task<TieredPartition> MoveAllAsync(LogFixture fixture, FaultyStore store)
     {
-        var tier = await OpenAsync(store, fixture, epoch);
+        var tier = await OpenAsync(store, fixture, 0);
         fixture.Time.AdvanceMs(Day);
         var end = fixture.Log.LogEndOffset;
         Assert.Equal(0, fixture.Log.DeleteExpiredSegments(tier.CopiedTo));
@@ -395,18 +338,9 @@ public sealed class TieredPartitionTests
     private static Task<TieredPartition> OpenAsync(
         FaultyStore store, LogFixture fixture, int epoch, int cacheBytes = 1 << 20)
     {
-        var context = CreateContext(store, fixture, cacheBytes);
-        return TieredPartition.OpenAsync(context, Topic, 0, epoch, fixture.Log, () => { }, CancellationToken.None);
-    }
-
-    private static Task<long> FindEndAsync(FaultyStore store, LogFixture fixture, int minLeaderEpoch) =>
-        TieredPartition.FindEndAsync(
-            CreateContext(store, fixture), Topic, 0, fixture.Log, minLeaderEpoch, CancellationToken.None);
-
-    private static TierContext CreateContext(FaultyStore store, LogFixture fixture, int cacheBytes = 1 << 20)
-    {
         var cache = new TierCache(cacheBytes, TimeProvider.System, NullLogger.Instance);
-        return new TierContext(store, cache, fixture.Time, NullLogger.Instance);
+        var context = new TierContext(store, cache, fixture.Time, NullLogger.Instance);
+        return TieredPartition.OpenAsync(context, Topic, 0, epoch, fixture.Log, () => { }, CancellationToken.None);
     }
 
     /// <summary>

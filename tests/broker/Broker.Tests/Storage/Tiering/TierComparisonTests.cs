@@ -1,0 +1,155 @@
+using Microsoft.Extensions.Logging.Abstractions;
+using Milena.Storage;
+using Milena.Support;
+using Milena.Tier;
+
+namespace Milena.Broker.Tests.Storage.Tiering;
+
+/// <summary>Compares the store with logs that have lost records, or that have another history.</summary>
+public sealed class TierComparisonTests
+{
+    private const int AnyEpoch = int.MinValue;
+
+    private static readonly Guid Topic = Guid.NewGuid();
+    private static readonly LogSettings Settings =
+        new() { RemoteStorageEnable = true, RetentionMs = LogSettings.Unlimited };
+
+    private readonly FaultyStore _store = new(new Random(1));
+
+    [Fact]
+    public async Task The_store_can_replace_a_log_that_is_empty_or_has_its_first_records()
+    {
+        await CopyAsync(CreateLog(epoch: 1, batches: 5), leaderEpoch: 1);
+
+        Assert.Equal(new TierEnd(5, HoldsLog: true), await FindEndAsync(CreateLog(epoch: 1, batches: 0), AnyEpoch));
+        Assert.Equal(new TierEnd(5, HoldsLog: true), await FindEndAsync(CreateLog(epoch: 1, batches: 3), lastEpoch: 1));
+    }
+
+    [Theory]
+    [InlineData(1)]
+    [InlineData(2)]
+    public async Task The_store_cannot_replace_a_log_if_it_lacks_one_of_its_records(long missingOffset)
+    {
+        await CopyAsync(CreateLog(epoch: 1, batches: 5), leaderEpoch: 1);
+        foreach (var name in _store.Objects.Keys.Where(name => name.Contains($"/{missingOffset:D20}_")).ToList())
+        {
+            await _store.DeleteAsync(name, CancellationToken.None);
+        }
+
+        var end = await FindEndAsync(CreateLog(epoch: 1, batches: 3), lastEpoch: 1);
+
+        Assert.Equal(new TierEnd(5, HoldsLog: false), end);
+    }
+
+    [Fact]
+    public async Task Records_that_an_unclean_election_has_given_up_do_not_continue_a_log()
+    {
+        await CopyAsync(CreateLog(epoch: 1, batches: 5), leaderEpoch: 1);
+        var successor = CreateLog(epoch: 2, batches: 2, valueBytes: 20);
+        Assert.Equal(0, (await FindEndAsync(successor, lastEpoch: 2)).Offset);
+
+        await CopyAsync(successor, leaderEpoch: 2);
+
+        // A crash forgets the epoch of a log whose records are all in the store.
+        Assert.Equal(2, (await FindEndAsync(CreateLog(epoch: 2, batches: 0), AnyEpoch)).Offset);
+    }
+
+    [Fact]
+    public async Task Records_of_a_lower_epoch_continue_the_store_after_a_start_from_old_metadata()
+    {
+        await CopyAsync(CreateLog(epoch: 5, batches: 2), leaderEpoch: 5);
+        await CopyAsync(CreateLog(epoch: 2, batches: 3, startOffset: 2), leaderEpoch: 2);
+
+        Assert.Equal(5, (await FindEndAsync(CreateLog(epoch: 2, batches: 0), AnyEpoch)).Offset);
+    }
+
+    [Fact]
+    public async Task Records_that_a_failback_has_removed_do_not_continue_a_log()
+    {
+        await CopyAsync(CreateLog(epoch: 1, batches: 5), leaderEpoch: 1);
+
+        var end = await FindEndAsync(CreateLog(epoch: 1, batches: 1), lastEpoch: 1, cut: new EpochEnd(1, 3));
+
+        Assert.Equal(new TierEnd(3, HoldsLog: true), end);
+    }
+
+    [Theory]
+    [InlineData(1, 3)]
+    [InlineData(1, 8)]
+    [InlineData(2, 3)]
+    [InlineData(2, 8)]
+    public async Task A_log_that_has_reused_epochs_and_offsets_is_not_replaced_copied_or_deleted(
+        int storeEpoch, int batches)
+    {
+        await CopyAsync(CreateLog(storeEpoch, batches: 5), storeEpoch);
+        var restored = CreateLog(epoch: 1, batches, valueBytes: 20);
+
+        var tier = await OpenAsync(restored, leaderEpoch: 1);
+
+        Assert.False((await FindEndAsync(restored, lastEpoch: 1)).HoldsLog);
+        Assert.Equal(0, tier.ConflictOffset);
+        Assert.False(await tier.CopyNextAsync(restored, batches, CancellationToken.None));
+        Assert.Equal(0, tier.GetDeletableEndOffset(restored));
+    }
+
+    [Theory]
+    [InlineData(3, 3L)]
+    [InlineData(5, null)]
+    public async Task A_log_that_began_to_lead_below_the_end_of_the_store_is_a_conflict(int batches, long? conflict)
+    {
+        await CopyAsync(CreateLog(epoch: 1, batches: 5), leaderEpoch: 1);
+        var tier = await OpenAsync(CreateLog(epoch: 1, batches), leaderEpoch: 9);
+
+        tier.CheckFormerTail(new LogTail(batches, LastEpoch: 1));
+
+        Assert.Equal(conflict, tier.ConflictOffset);
+    }
+
+    [Theory]
+    [InlineData(30, 10L, 20L)]
+    [InlineData(25, 10L, 20L)]
+    [InlineData(35, 30L, 35L)]
+    [InlineData(10, null, null)]
+    [InlineData(0, null, null)]
+    public void The_gap_that_cuts_off_older_objects_is_found(long localStart, long? from, long? to)
+    {
+        var gap = TierMap.Of([new(0, 10, 0, 0, 0, 1), new(20, 30, 0, 0, 0, 1)]).FindGap(localStart);
+
+        Assert.Equal((from, to), (gap?.From, gap?.To));
+    }
+
+    /// <summary>A log with one record in each sealed segment.</summary>
+    private static Log CreateLog(int epoch, int batches, int valueBytes = 10, long startOffset = 0)
+    {
+        var fixture = new LogFixture(Settings);
+        fixture.Log.TruncateFullyAndStartAt(startOffset);
+        for (var i = 0; i < batches; i++)
+        {
+            fixture.Append(Batches.Plain(valueBytes: valueBytes), epoch);
+            fixture.Log.Roll();
+        }
+
+        return fixture.Log;
+    }
+
+    private async Task CopyAsync(Log log, int leaderEpoch)
+    {
+        var tier = await OpenAsync(log, leaderEpoch);
+        while (tier.CopiedTo < log.LogEndOffset)
+        {
+            Assert.True(await tier.CopyNextAsync(log, log.LogEndOffset, CancellationToken.None));
+        }
+    }
+
+    private Task<TieredPartition> OpenAsync(Log log, int leaderEpoch) =>
+        TieredPartition.OpenAsync(CreateContext(), Topic, 0, leaderEpoch, log, () => { }, CancellationToken.None);
+
+    private Task<TierEnd> FindEndAsync(Log log, int lastEpoch, EpochEnd? cut = null) => TieredPartition.FindEndAsync(
+        CreateContext(), Topic, 0, log, new LogTail(log.LogEndOffset, lastEpoch, cut), CancellationToken.None);
+
+    private TierContext CreateContext()
+    {
+        var cache = new TierCache(1 << 20, TimeProvider.System, NullLogger.Instance);
+        return new TierContext(_store, cache, TimeProvider.System, NullLogger.Instance);
+    }
+}
