@@ -7,7 +7,7 @@ namespace Milena.Tier;
 public sealed partial class TieredPartition
 {
     /// <summary>
-    /// From this offset on, the store may have other records than the log. Nothing is copied or deleted then. Null if
+    /// From this offset on, the store may have other records than the log, so neither's are copied or deleted. Null if
     /// there is no sign of that.
     /// </summary>
     /// <remarks>An old copy of a disk uses offsets a second time, and one of the metadata also leader epochs.</remarks>
@@ -35,7 +35,7 @@ public sealed partial class TieredPartition
         if (FindEndOffset(tail) > tail.EndOffset)
         {
             _copiedTo = Math.Min(_copiedTo, tail.EndOffset);
-            ConflictOffset ??= tail.EndOffset;
+            ConflictOffset = _copiedTo;
         }
     }
 
@@ -100,7 +100,8 @@ public sealed partial class TieredPartition
             return true;
         }
 
-        var lacksLocalRecords = Map.FindGap(log.LogEndOffset) is { } gap && gap.To > log.LogStartOffset;
+        var firstNeededOffset = _startMarks.Select(start => start.Offset).Append(log.LogStartOffset).Max();
+        var lacksLocalRecords = Map.FindContiguousStartOffset(log.LogEndOffset) > firstNeededOffset;
         if (lacksLocalRecords || ReadLocalHeader(log, log.LogEndOffset - 1) is not { } local)
         {
             return false;
@@ -168,14 +169,19 @@ public sealed partial class TieredPartition
     /// <returns>False also if one of them has none there, or cannot read them.</returns>
     private async Task<bool> HasOtherBatchAsync(Log log, long offset, CancellationToken cancellation)
     {
-        if (offset < log.LogStartOffset || ReadLocalHeader(log, offset) is not { RecordCount: > 0 } local)
+        if (offset < log.LogStartOffset || ReadLocalHeader(log, offset) is not { } local || !IsOriginal(local, offset))
         {
             return false;
         }
 
         var stored = await ReadStoredHeaderAsync(offset, cancellation).ConfigureAwait(false);
-        return stored is { RecordCount: > 0 } other && !IsSameBatch(local, other);
+        return stored is { } other && IsOriginal(other, offset) && !IsSameBatch(local, other);
     }
+
+    /// <summary>Whether a batch holds the offset, and no repair or earlier compaction has changed it.</summary>
+    /// <remarks>Each replica makes those changes on its own.</remarks>
+    private static bool IsOriginal(RecordBatchHeader batch, long offset) =>
+        batch.BaseOffset <= offset && batch.RecordCount > batch.LastOffsetDelta && !batch.HasDeleteHorizon;
 
     private static bool IsSameBatch(RecordBatchHeader first, RecordBatchHeader second) =>
         first.BaseOffset == second.BaseOffset && first.Crc == second.Crc;

@@ -123,7 +123,7 @@ public sealed partial class TieredPartition
     /// </remarks>
     public long GetDeletableEndOffset(Log log)
     {
-        if (!log.Settings.RemoteLogCopyDisable)
+        if (!log.Settings.RemoteLogCopyDisable || ConflictOffset is not null)
         {
             return CopiedTo;
         }

@@ -14,7 +14,7 @@ internal sealed record UncheckedTail(int LeaderEpoch, LogTail Tail);
 internal sealed class TieredEndCheck(
     TierMaintenance tiers, ReplicaMetadata metadata, ReplicaRepairs repairs, ILogger logger)
 {
-    /// <summary>How long a log that knows of no loss waits for a slow store, before it leads without it.</summary>
+    /// <summary>How long a log that knows of no loss waits for its turn, and then for a slow store.</summary>
     private static readonly TimeSpan MaxWait = TimeSpan.FromSeconds(30);
 
     /// <summary>Starts a shorter log over at the store's end, if the store has the log's records.</summary>
@@ -23,6 +23,7 @@ internal sealed class TieredEndCheck(
     public async Task<bool> TryContinueAfterStoreAsync(
         Replica replica, Takeover takeover, Func<Action<Log>, Task<bool>> tryChangeLog)
     {
+        replica.UncheckedTail = null;
         var tail = DescribeTail(replica);
         var hasLostEnd = ReplicaRepairs.FindLostEnd(replica.Log) is not null;
         TierEnd storeEnd;
@@ -39,7 +40,7 @@ internal sealed class TieredEndCheck(
         catch (Exception e) when (e is TierStoreException or TimeoutException)
         {
             ReplicationEvents.TierNotCompared(logger, replica.TopicPartition, e.Message);
-            replica.UncheckedTail = new UncheckedTail(takeover.LeaderEpoch, tail);
+            LeaveCheckToLeader(replica, takeover, tail);
             return true;
         }
 
@@ -51,7 +52,7 @@ internal sealed class TieredEndCheck(
         if (!storeEnd.HoldsLog)
         {
             // Each may have records that the other lacks. The leader keeps both, and reports the conflict.
-            replica.UncheckedTail = new UncheckedTail(takeover.LeaderEpoch, tail);
+            LeaveCheckToLeader(replica, takeover, tail);
             return true;
         }
 
@@ -70,6 +71,15 @@ internal sealed class TieredEndCheck(
         return true;
     }
 
+    private static void LeaveCheckToLeader(Replica replica, Takeover takeover, LogTail tail)
+    {
+        // A topic that allows unclean elections prefers its leader's records, without an operator.
+        if (!takeover.AllowsUncleanElection)
+        {
+            replica.UncheckedTail = new UncheckedTail(takeover.LeaderEpoch, tail);
+        }
+    }
+
     private static void StartOver(Log log, long offset)
     {
         // Other replicas may have records beyond the store's end.
@@ -80,7 +90,8 @@ internal sealed class TieredEndCheck(
     private LogTail DescribeTail(Replica replica)
     {
         var tail = new LogTail(replica.Log.LogEndOffset, replica.Log.LeaderEpochs.Latest ?? int.MinValue);
-        if (metadata.FindTruncation(replica.Id) is not { } truncation)
+        // The order to truncate stays in the metadata also if it was declined. A blank log keeps all that it can.
+        if (tail.EndOffset == 0 || metadata.FindTruncation(replica.Id) is not { } truncation)
         {
             return tail;
         }

@@ -200,13 +200,17 @@ public sealed class TierMaintenance : IDisposable
     }
 
     /// <inheritdoc cref="TieredPartition.FindEndAsync"/>
-    /// <param name="timeout">It does not include the wait for other partitions' queries.</param>
+    /// <param name="timeout">For the wait behind other partitions' queries, and again for this query.</param>
     /// <exception cref="TierStoreException">The store cannot be used.</exception>
     /// <exception cref="TimeoutException">The store is too slow.</exception>
     internal async Task<TierEnd> FindEndAsync(
         Replica replica, LogTail tail, TimeSpan timeout, CancellationToken cancellation)
     {
-        await _endQueries.WaitAsync(cancellation).ConfigureAwait(false);
+        if (!await _endQueries.WaitAsync(timeout, cancellation).ConfigureAwait(false))
+        {
+            throw new TimeoutException("it is busy with other partitions");
+        }
+
         try
         {
             // Otherwise each partition would wait for its own failure.

@@ -156,7 +156,7 @@ public sealed class TieredLossTests : IAsyncLifetime
         Directory.Move(UnmountedStore, Store);
 
         await WhenLossIsReportedAsync("Resolve a conflict");
-        Assert.Equal(EarlyEnd, Assert.Single(_cluster[1].Replicas.Repairs.Damage).Range.From);
+        Assert.InRange(Assert.Single(_cluster[1].Replicas.Repairs.Damage).Range.From, 0, EarlyEnd);
     }
 
     [Fact]
@@ -182,6 +182,19 @@ public sealed class TieredLossTests : IAsyncLifetime
         await StartNodeAsync();
         await Wait.UntilAsync(() => _cluster[1].Replicas.Tiers!.IsUnreachable);
         await _cluster.StopAsync(1);
+        await StartNodeAsync();
+        await Wait.UntilAsync(() => _cluster[1].Replicas.Tiers!.IsUnreachable);
+
+        Directory.Move(UnmountedStore, Store);
+
+        await AssertLogContinuesAtAsync(StoreEnd);
+    }
+
+    [Fact]
+    public async Task A_new_log_waits_for_a_failed_store_and_then_continues_without_a_conflict()
+    {
+        ReplaceFiles(Copy.None, Copy.None);
+        Directory.Move(Store, UnmountedStore);
         await StartNodeAsync();
         await Wait.UntilAsync(() => _cluster[1].Replicas.Tiers!.IsUnreachable);
 

@@ -26,6 +26,7 @@ public sealed class TierComparisonTests
     }
 
     [Theory]
+    [InlineData(0)]
     [InlineData(1)]
     [InlineData(2)]
     public async Task The_store_cannot_replace_a_log_if_it_lacks_one_of_its_records(long missingOffset)
@@ -36,9 +37,12 @@ public sealed class TierComparisonTests
             await _store.DeleteAsync(name, CancellationToken.None);
         }
 
-        var end = await FindEndAsync(CreateLog(epoch: 1, batches: 3), lastEpoch: 1);
+        var log = CreateLog(epoch: 1, batches: 3);
+        var tier = await OpenAsync(log, leaderEpoch: 9);
+        tier.CheckFormerTail(new LogTail(log.LogEndOffset, LastEpoch: 1));
 
-        Assert.Equal(new TierEnd(5, HoldsLog: false), end);
+        Assert.Equal(new TierEnd(5, HoldsLog: false), await FindEndAsync(log, lastEpoch: 1));
+        Assert.Equal(missingOffset, tier.ConflictOffset);
     }
 
     [Fact]
@@ -90,6 +94,16 @@ public sealed class TierComparisonTests
         Assert.Equal(0, tier.ConflictOffset);
         Assert.False(await tier.CopyNextAsync(restored, batches, CancellationToken.None));
         Assert.Equal(0, tier.GetDeletableEndOffset(restored));
+    }
+
+    [Fact]
+    public async Task A_batch_that_only_one_replica_has_emptied_is_no_conflict()
+    {
+        await CopyAsync(CreateLog(epoch: 1, batches: 2), leaderEpoch: 1);
+        var log = CreateLog(epoch: 1, batches: 1);
+        log.SkipTo(2, leaderEpoch: 1);
+
+        Assert.Null((await OpenAsync(log, leaderEpoch: 2)).ConflictOffset);
     }
 
     [Theory]
