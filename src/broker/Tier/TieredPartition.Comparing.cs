@@ -30,9 +30,10 @@ public sealed partial class TieredPartition
 
     /// <summary>Sets <see cref="ConflictOffset"/> if the store continues a log beyond where it began to lead.</summary>
     /// <remarks>Call it before this object is used.</remarks>
-    public void CheckFormerTail(LogTail tail)
+    public void CheckFormerTail(Log log, LogTail tail)
     {
-        if (FindEndOffset(tail) > tail.EndOffset)
+        // This leader may have deleted records meanwhile, and marked the store up to its log's start.
+        if (FindEndOffset(tail) > Math.Max(tail.EndOffset, log.LogStartOffset))
         {
             _copiedTo = Math.Min(_copiedTo, tail.EndOffset);
             ConflictOffset = _copiedTo;
@@ -100,15 +101,42 @@ public sealed partial class TieredPartition
             return true;
         }
 
-        var firstNeededOffset = _startMarks.Select(start => start.Offset).Append(log.LogStartOffset).Max();
-        var lacksLocalRecords = Map.FindContiguousStartOffset(log.LogEndOffset) > firstNeededOffset;
-        if (lacksLocalRecords || ReadLocalHeader(log, log.LogEndOffset - 1) is not { } local)
+        var firstStoredOffset = Map.FindContiguousStartOffset(log.LogEndOffset);
+        if (firstStoredOffset == log.LogEndOffset)
+        {
+            return HasExpired(log, log.LogEndOffset - 1);
+        }
+
+        if (!MayLackRecordsBelow(log, firstStoredOffset) || ReadLocalHeader(log, log.LogEndOffset - 1) is not { } local)
         {
             return false;
         }
 
         var stored = await ReadStoredHeaderAsync(log.LogEndOffset - 1, cancellation).ConfigureAwait(false);
         return stored is { } other && IsSameBatch(local, other);
+    }
+
+    /// <summary>Whether the log has no records below an offset, or the store has deleted them on purpose.</summary>
+    private bool MayLackRecordsBelow(Log log, long offset)
+    {
+        if (offset <= log.LogStartOffset || Array.Exists(_startMarks, start => start.Offset >= offset))
+        {
+            return true;
+        }
+
+        // Retention deletes the oldest objects first.
+        var mayExceedSizeLimit = log.Settings.RetentionBytes >= 0 && Map.FindGap(offset) is null;
+        return mayExceedSizeLimit || HasExpired(log, offset - 1);
+    }
+
+    private bool HasExpired(Log log, long offset)
+    {
+        if (log.Settings.RetentionMs < 0 || ReadLocalHeader(log, offset) is not { MaxTimestamp: >= 0 } batch)
+        {
+            return false;
+        }
+
+        return _context.Time.GetUtcNow().ToUnixTimeMilliseconds() - batch.MaxTimestamp > log.Settings.RetentionMs;
     }
 
     private async Task CompareWithLogAsync(Log log, CancellationToken cancellation)

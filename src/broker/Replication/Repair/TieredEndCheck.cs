@@ -49,6 +49,12 @@ internal sealed class TieredEndCheck(
             return true;
         }
 
+        if (!storeEnd.HoldsLog && takeover.AllowsUncleanElection)
+        {
+            repairs.OnTailLost(replica, tail.EndOffset, "the topic prefers its leader's log to tiered storage");
+            return true;
+        }
+
         if (!storeEnd.HoldsLog)
         {
             // Each may have records that the other lacks. The leader keeps both, and reports the conflict.

@@ -328,7 +328,7 @@ public sealed class TierMaintenance : IDisposable
             return;
         }
 
-        tier.CheckFormerTail(former.Tail);
+        tier.CheckFormerTail(replica.Log, former.Tail);
         if (tier.ConflictOffset is null)
         {
             // This leader's own copies will soon pass that end.

@@ -32,17 +32,35 @@ public sealed class TierComparisonTests
     public async Task The_store_cannot_replace_a_log_if_it_lacks_one_of_its_records(long missingOffset)
     {
         await CopyAsync(CreateLog(epoch: 1, batches: 5), leaderEpoch: 1);
-        foreach (var name in _store.Objects.Keys.Where(name => name.Contains($"/{missingOffset:D20}_")).ToList())
-        {
-            await _store.DeleteAsync(name, CancellationToken.None);
-        }
+        await DeleteObjectAsync(missingOffset);
 
         var log = CreateLog(epoch: 1, batches: 3);
         var tier = await OpenAsync(log, leaderEpoch: 9);
-        tier.CheckFormerTail(new LogTail(log.LogEndOffset, LastEpoch: 1));
+        tier.CheckFormerTail(log, new LogTail(log.LogEndOffset, LastEpoch: 1));
 
         Assert.Equal(new TierEnd(5, HoldsLog: false), await FindEndAsync(log, lastEpoch: 1));
         Assert.Equal(missingOffset, tier.ConflictOffset);
+    }
+
+    [Theory]
+    [InlineData(1, 1, LogSettings.Unlimited, true)]
+    [InlineData(4, 1, LogSettings.Unlimited, true)]
+    [InlineData(1, LogSettings.Unlimited, 1000, true)]
+    [InlineData(1, long.MaxValue, LogSettings.Unlimited, false)]
+    [InlineData(4, long.MaxValue, LogSettings.Unlimited, false)]
+    public async Task The_store_need_not_have_the_records_that_retention_has_passed(
+        int deletedObjects, long retentionMs, long retentionBytes, bool holdsLog)
+    {
+        await CopyAsync(CreateLog(epoch: 1, batches: 5), leaderEpoch: 1);
+        for (var offset = 0; offset < deletedObjects; offset++)
+        {
+            await DeleteObjectAsync(offset);
+        }
+
+        var log = CreateLog(epoch: 1, batches: 3);
+        log.UpdateSettings(Settings with { RetentionMs = retentionMs, RetentionBytes = retentionBytes });
+
+        Assert.Equal(new TierEnd(5, holdsLog), await FindEndAsync(log, lastEpoch: 1));
     }
 
     [Fact]
@@ -112,11 +130,25 @@ public sealed class TierComparisonTests
     public async Task A_log_that_began_to_lead_below_the_end_of_the_store_is_a_conflict(int batches, long? conflict)
     {
         await CopyAsync(CreateLog(epoch: 1, batches: 5), leaderEpoch: 1);
-        var tier = await OpenAsync(CreateLog(epoch: 1, batches), leaderEpoch: 9);
+        var log = CreateLog(epoch: 1, batches);
+        var tier = await OpenAsync(log, leaderEpoch: 9);
 
-        tier.CheckFormerTail(new LogTail(batches, LastEpoch: 1));
+        tier.CheckFormerTail(log, new LogTail(batches, LastEpoch: 1));
 
         Assert.Equal(conflict, tier.ConflictOffset);
+    }
+
+    [Fact]
+    public async Task A_deletion_beyond_the_offset_at_which_a_log_began_to_lead_is_no_conflict()
+    {
+        await CopyAsync(CreateLog(epoch: 1, batches: 5), leaderEpoch: 1);
+        var log = CreateLog(epoch: 9, batches: 1, startOffset: 7);
+        await TieredPartition.WriteStartMarkAsync(CreateContext(), Topic, 0, new(7, 9), CancellationToken.None);
+        var tier = await OpenAsync(log, leaderEpoch: 9);
+
+        tier.CheckFormerTail(log, new LogTail(EndOffset: 5, LastEpoch: 1));
+
+        Assert.Null(tier.ConflictOffset);
     }
 
     [Theory]
@@ -152,6 +184,15 @@ public sealed class TierComparisonTests
         while (tier.CopiedTo < log.LogEndOffset)
         {
             Assert.True(await tier.CopyNextAsync(log, log.LogEndOffset, CancellationToken.None));
+        }
+    }
+
+    private async Task DeleteObjectAsync(long offset)
+    {
+        var names = _store.Objects.Keys.Where(name => name.Contains($"/{offset:D20}_", StringComparison.Ordinal));
+        foreach (var name in names.ToList())
+        {
+            await _store.DeleteAsync(name, CancellationToken.None);
         }
     }
 
