@@ -54,18 +54,16 @@ public sealed partial class TieredPartition
 
     private long FindEndOffset(LogTail tail)
     {
-        if (FindLastPart(tail.LastEpoch) is not { } lastPart)
+        if (FindLastPart(tail.LastEpoch) is { } lastPart)
         {
-            var marks = _startMarks.Where(start => start.LeaderEpoch >= tail.LastEpoch);
-            return marks.Select(start => start.Offset).DefaultIfEmpty().Max();
+            return tail.ApplyCut(lastPart.To, lastPart.Object.LastEpoch);
         }
 
-        if (tail.Cut is { } cut && lastPart.Object.LastEpoch <= cut.Epoch)
-        {
-            return Math.Min(lastPart.To, cut.EndOffset);
-        }
-
-        return lastPart.To;
+        return _startMarks
+            .Where(start => start.LeaderEpoch >= tail.LastEpoch)
+            .Select(start => tail.ApplyCut(start.Offset, start.LeaderEpoch))
+            .DefaultIfEmpty()
+            .Max();
     }
 
     /// <summary>The last part that ends with this epoch or a later one, and that no election gave up.</summary>
@@ -104,7 +102,7 @@ public sealed partial class TieredPartition
         var firstStoredOffset = Map.FindContiguousStartOffset(log.LogEndOffset);
         if (firstStoredOffset == log.LogEndOffset)
         {
-            return HasExpired(log, log.LogEndOffset - 1);
+            return Map.FindGap(log.LogEndOffset) is null && HaveExpiredBelow(log, log.LogEndOffset);
         }
 
         if (!MayLackRecordsBelow(log, firstStoredOffset) || ReadLocalHeader(log, log.LogEndOffset - 1) is not { } local)
@@ -124,19 +122,28 @@ public sealed partial class TieredPartition
             return true;
         }
 
-        // Retention deletes the oldest objects first.
-        var mayExceedSizeLimit = log.Settings.RetentionBytes >= 0 && Map.FindGap(offset) is null;
-        return mayExceedSizeLimit || HasExpired(log, offset - 1);
+        // Retention deletes the oldest objects first, so it leaves no gap.
+        return Map.FindGap(offset) is null && (ExceedSizeLimitBelow(log, offset) || HaveExpiredBelow(log, offset));
     }
 
-    private bool HasExpired(Log log, long offset)
+    /// <summary>Whether the store would reach <c>retention.bytes</c> with the log's records below an offset.</summary>
+    private bool ExceedSizeLimitBelow(Log log, long offset)
     {
-        if (log.Settings.RetentionMs < 0 || ReadLocalHeader(log, offset) is not { MaxTimestamp: >= 0 } batch)
+        var bytes = Map.Parts.Sum(part => part.Bytes) + log.BytesBetween(log.LogStartOffset, offset);
+        return log.Settings.RetentionBytes >= 0 && bytes >= log.Settings.RetentionBytes;
+    }
+
+    /// <summary>Whether all of the log's records below an offset are older than <c>retention.ms</c>.</summary>
+    private bool HaveExpiredBelow(Log log, long offset)
+    {
+        var hasTimestamps = ReadLocalHeader(log, offset - 1) is { MaxTimestamp: >= 0 };
+        if (log.Settings.RetentionMs < 0 || !hasTimestamps)
         {
             return false;
         }
 
-        return _context.Time.GetUtcNow().ToUnixTimeMilliseconds() - batch.MaxTimestamp > log.Settings.RetentionMs;
+        var oldestKeptMs = Math.Max(0, _context.Time.GetUtcNow().ToUnixTimeMilliseconds() - log.Settings.RetentionMs);
+        return !log.FindByTimestamp(oldestKeptMs, offset).IsFound;
     }
 
     private async Task CompareWithLogAsync(Log log, CancellationToken cancellation)

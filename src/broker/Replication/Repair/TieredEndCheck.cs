@@ -51,7 +51,7 @@ internal sealed class TieredEndCheck(
 
         if (!storeEnd.HoldsLog && takeover.AllowsUncleanElection)
         {
-            repairs.OnTailLost(replica, tail.EndOffset, "the topic prefers its leader's log to tiered storage");
+            ReportLostTail(replica, takeover, tail.EndOffset, "the topic prefers its leader's log to tiered storage");
             return true;
         }
 
@@ -68,13 +68,23 @@ internal sealed class TieredEndCheck(
         }
 
         ReplicationEvents.ContinuesAfterTier(logger, replica.TopicPartition, storeEnd.Offset);
-        // The takeover reports a known range next. A mirror, which keeps no offsets unused, fetches the records again.
-        if (ReplicaRepairs.FindLostEnd(replica.Log) is null && takeover.KeepsOffsets)
+        // The takeover reports a known range next.
+        if (ReplicaRepairs.FindLostEnd(replica.Log) is null)
         {
-            repairs.OnTailLost(replica, storeEnd.Offset, "its disk lacked records, and tiered storage ends there");
+            const string reason = "its disk lacked records, and tiered storage ends there";
+            ReportLostTail(replica, takeover, storeEnd.Offset, reason);
         }
 
         return true;
+    }
+
+    private void ReportLostTail(Replica replica, Takeover takeover, long offset, string reason)
+    {
+        // A mirror fetches the records again.
+        if (takeover.KeepsOffsets)
+        {
+            repairs.OnTailLost(replica, offset, reason);
+        }
     }
 
     private static void LeaveCheckToLeader(Replica replica, Takeover takeover, LogTail tail)

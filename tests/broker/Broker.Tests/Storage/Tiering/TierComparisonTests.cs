@@ -45,7 +45,8 @@ public sealed class TierComparisonTests
     [Theory]
     [InlineData(1, 1, LogSettings.Unlimited, true)]
     [InlineData(4, 1, LogSettings.Unlimited, true)]
-    [InlineData(1, LogSettings.Unlimited, 1000, true)]
+    [InlineData(1, LogSettings.Unlimited, 100, true)]
+    [InlineData(1, LogSettings.Unlimited, 100_000, false)]
     [InlineData(1, long.MaxValue, LogSettings.Unlimited, false)]
     [InlineData(4, long.MaxValue, LogSettings.Unlimited, false)]
     public async Task The_store_need_not_have_the_records_that_retention_has_passed(
@@ -61,6 +62,18 @@ public sealed class TierComparisonTests
         log.UpdateSettings(Settings with { RetentionMs = retentionMs, RetentionBytes = retentionBytes });
 
         Assert.Equal(new TierEnd(5, holdsLog), await FindEndAsync(log, lastEpoch: 1));
+    }
+
+    [Fact]
+    public async Task An_old_timestamp_of_the_last_record_does_not_expire_the_records_before_it()
+    {
+        await CopyAsync(CreateLog(epoch: 1, batches: 3, startOffset: 2), leaderEpoch: 1);
+        var fixture = new LogFixture(Settings with { RetentionMs = 3_600_000 });
+        fixture.Append(Batches.Plain(timestampMs: TimeProvider.System.GetUtcNow().ToUnixTimeMilliseconds()), 1);
+        fixture.Append(Batches.Plain(), 1);
+
+        Assert.Equal(2, fixture.Log.LogEndOffset);
+        Assert.Equal(new TierEnd(5, HoldsLog: false), await FindEndAsync(fixture.Log, lastEpoch: 1));
     }
 
     [Fact]
@@ -93,6 +106,16 @@ public sealed class TierComparisonTests
         var end = await FindEndAsync(CreateLog(epoch: 1, batches: 1), lastEpoch: 1, cut: new EpochEnd(1, 3));
 
         Assert.Equal(new TierEnd(3, HoldsLog: true), end);
+    }
+
+    [Fact]
+    public async Task The_end_mark_of_records_that_a_failback_has_removed_does_not_continue_a_log()
+    {
+        await TieredPartition.WriteStartMarkAsync(CreateContext(), Topic, 0, new(5, 1), CancellationToken.None);
+
+        var end = await FindEndAsync(CreateLog(epoch: 1, batches: 3), lastEpoch: 1, cut: new EpochEnd(1, 3));
+
+        Assert.Equal(3, end.Offset);
     }
 
     [Theory]
