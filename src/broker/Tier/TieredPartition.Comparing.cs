@@ -123,15 +123,12 @@ public sealed partial class TieredPartition
         }
 
         // Retention deletes the oldest objects first, so it leaves no gap.
-        return Map.FindGap(offset) is null && (ExceedSizeLimitBelow(log, offset) || HaveExpiredBelow(log, offset));
+        return Map.FindGap(offset) is null && (ReachesSizeLimit(log.Settings) || HaveExpiredBelow(log, offset));
     }
 
-    /// <summary>Whether the store would reach <c>retention.bytes</c> with the log's records below an offset.</summary>
-    private bool ExceedSizeLimitBelow(Log log, long offset)
-    {
-        var bytes = Map.Parts.Sum(part => part.Bytes) + log.BytesBetween(log.LogStartOffset, offset);
-        return log.Settings.RetentionBytes >= 0 && bytes >= log.Settings.RetentionBytes;
-    }
+    /// <summary>Retention deletes an object for its size only if the rest still reaches the limit.</summary>
+    private bool ReachesSizeLimit(LogSettings settings) =>
+        settings.RetentionBytes >= 0 && Map.Parts.Sum(part => part.Bytes) >= settings.RetentionBytes;
 
     /// <summary>Whether all of the log's records below an offset are older than <c>retention.ms</c>.</summary>
     private bool HaveExpiredBelow(Log log, long offset)

@@ -46,7 +46,7 @@ public sealed class TierComparisonTests
     [InlineData(1, 1, LogSettings.Unlimited, true)]
     [InlineData(4, 1, LogSettings.Unlimited, true)]
     [InlineData(1, LogSettings.Unlimited, 100, true)]
-    [InlineData(1, LogSettings.Unlimited, 100_000, false)]
+    [InlineData(1, LogSettings.Unlimited, 350, false)]
     [InlineData(1, long.MaxValue, LogSettings.Unlimited, false)]
     [InlineData(4, long.MaxValue, LogSettings.Unlimited, false)]
     public async Task The_store_need_not_have_the_records_that_retention_has_passed(
