@@ -19,6 +19,9 @@ internal sealed class DirectoryCheckpoints(LogEnvironment environment, string di
     private readonly Checkpoint _logStartOffsets = new(environment, directory, OffsetCheckpoint.LogStartOffsets);
     private readonly Checkpoint _highWatermarks = new(environment, directory, OffsetCheckpoint.HighWatermarks);
     private readonly Checkpoint _cleanedOffsets = new(environment, directory, OffsetCheckpoint.CleanedOffsets);
+
+    /// <summary>Their entries stay as they are, because nothing else shows where their logs ended.</summary>
+    private readonly HashSet<TopicPartition> _keptPartitions = [];
     private volatile bool _closed;
 
     public bool IsClosed => _closed;
@@ -46,6 +49,23 @@ internal sealed class DirectoryCheckpoints(LogEnvironment environment, string di
         _recoveryPoints.Offsets.Concat(_highWatermarks.Offsets)
             .AggregateBy(entry => entry.Key, 0L, (end, entry) => Math.Max(end, entry.Value));
 
+    /// <summary>Keeps the entries of partitions without a log, until <see cref="ReleaseEntries"/>.</summary>
+    public void KeepEntries(IEnumerable<TopicPartition> partitions)
+    {
+        lock (_writeLock)
+        {
+            _keptPartitions.UnionWith(partitions);
+        }
+    }
+
+    public void ReleaseEntries()
+    {
+        lock (_writeLock)
+        {
+            _keptPartitions.Clear();
+        }
+    }
+
     /// <summary>
     /// Writes the recovery point file if it was missing or damaged. Call it when the logs are loaded: from then on, a
     /// log without an entry has nothing durable yet.
@@ -69,6 +89,7 @@ internal sealed class DirectoryCheckpoints(LogEnvironment environment, string di
     {
         lock (_writeLock)
         {
+            _keptPartitions.Remove(partition);
             if (_recoveryPoints.HasEntry(partition))
             {
                 WriteRecoveryPoints();
@@ -236,10 +257,14 @@ internal sealed class DirectoryCheckpoints(LogEnvironment environment, string di
 
     private void Write(Checkpoint checkpoint, IEnumerable<KeyValuePair<TopicPartition, long>> offsets)
     {
-        if (!_closed)
+        if (_closed)
         {
-            checkpoint.Write(offsets);
+            return;
         }
+
+        var keptOffsets = _keptPartitions.Where(checkpoint.HasEntry)
+            .Select(partition => KeyValuePair.Create(partition, checkpoint.GetOffset(partition)));
+        checkpoint.Write(offsets.Concat(keptOffsets));
     }
 
     /// <summary>One checkpoint file and its content.</summary>

@@ -26,4 +26,7 @@ internal sealed record LoadedLog(
 
     /// <summary><see cref="Log.ExpectedEndOffset"/> if the log ends below it; else 0.</summary>
     public long ExpectedEndOffset { get; init; }
+
+    /// <summary>The offset below which the checkpoint or the summary shows that records were committed.</summary>
+    public long CommittedEndOffset { get; init; }
 }

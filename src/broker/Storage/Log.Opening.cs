@@ -120,7 +120,7 @@ public sealed partial class Log
         reopened.OnStartCheckpointed(Volatile.Read(ref _checkpointedStartOffset));
         if (MayBeIncomplete)
         {
-            reopened.MarkIncomplete(ExpectedEndOffset);
+            reopened.InheritLoss(this);
         }
         else
         {

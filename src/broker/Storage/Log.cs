@@ -782,14 +782,15 @@ public sealed partial class Log : IDisposable
     /// </summary>
     public long ExpectedEndOffset => _completeness.ExpectedEndOffset;
 
-    /// <summary>
-    /// Whether the checkpoint that the log was opened with shows that some records of its lost end were committed.
-    /// </summary>
+    /// <summary>Whether a checkpoint has shown that some records of the log's lost end were committed.</summary>
     public bool HasLostCommittedEnd => _completeness.HasLostCommittedEnd;
 
     /// <summary>Notes that the log may lack records, as when it replaces one whose folder is gone.</summary>
     /// <param name="expectedEndOffset">0 if nothing is known of the lost log.</param>
     public void MarkIncomplete(long expectedEndOffset) => _completeness.MarkIncomplete(expectedEndOffset);
+
+    /// <inheritdoc cref="LogCompleteness.InheritLoss"/>
+    internal void InheritLoss(Log replaced) => _completeness.InheritLoss(replaced._completeness);
 
     /// <summary>Notes that the log has all committed records that any replica can give.</summary>
     public void MarkComplete() => _completeness.MarkComplete();

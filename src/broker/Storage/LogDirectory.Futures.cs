@@ -109,7 +109,7 @@ public sealed partial class LogDirectory
         {
             if (source.MayBeIncomplete)
             {
-                log.MarkIncomplete(source.ExpectedEndOffset);
+                log.InheritLoss(source);
             }
 
             // Assign the latest epoch again in case it has no records yet: epochs that are rebuilt from the batches

@@ -92,16 +92,6 @@ public sealed partial class LogDirectory : IDisposable
 
     public bool HasPostponedRemovals => _folders.HasPostponedRemovals;
 
-    /// <summary>
-    /// The partitions that had a checkpoint entry but no folder when the logs were loaded, with their checkpointed end
-    /// offsets. After a crash, this may include partitions that had just been deleted.
-    /// </summary>
-    public IReadOnlyDictionary<TopicPartition, long> MissingLogs { get; private set; } =
-        ImmutableDictionary<TopicPartition, long>.Empty;
-
-    /// <summary>Whether <see cref="MissingLogs"/> tells nothing, because the checkpoints were lost.</summary>
-    public bool HadLostCheckpoints { get; private set; }
-
     /// <summary>The id with which a log of this topic name was last created here; null if it is unknown.</summary>
     public Guid? FindLastTopicId(string topic) => _topicIds.Find(topic);
 
@@ -223,8 +213,7 @@ public sealed partial class LogDirectory : IDisposable
             _folders.DeleteMarked(folder);
         }
 
-        MissingLogs = _checkpoints.KnownEndOffsets.ExceptBy(scan.Partitions.Keys, entry => entry.Key).ToDictionary();
-        HadLostCheckpoints = !IsNew && _checkpoints.AreEndOffsetsLost;
+        FindMissingLogs(scan);
         RecoverLogs(scan.Partitions, settings, threads);
         // Lower the checkpoints of logs that lost records to damage or a crash. Otherwise the next start would treat
         // new records at those offsets as durable, committed or compacted.

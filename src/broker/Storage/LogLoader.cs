@@ -97,6 +97,7 @@ internal sealed partial class LogLoader(
             HasStaleSummary = lacksSummary || _segments.Exists(HasChangedTransactionIndex),
             MayBeIncomplete = recovery.IsReplica && mayHaveLostRecords,
             ExpectedEndOffset = hasLostEnd ? _expectedEndOffset : 0,
+            CommittedEndOffset = GetCommittedEndOffset(),
         };
     }
 
@@ -127,9 +128,15 @@ internal sealed partial class LogLoader(
     /// <summary>The highest end offset that the log has had, according to the checkpoints and the summary.</summary>
     private long GetHighestStoredEndOffset()
     {
-        var committedOffset = recovery.IsForeign ? 0 : recovery.HighWatermark;
-        var checkpointedOffset = Math.Max(recovery.RecoveryPoint, committedOffset);
+        var checkpointedOffset = Math.Max(recovery.RecoveryPoint, GetCommittedEndOffset());
         return Math.Max(checkpointedOffset, _summary?.ExpectedEndOffset ?? 0);
+    }
+
+    /// <remarks>A start that finds a loss lowers the checkpoint. Then only the summary has the offset.</remarks>
+    private long GetCommittedEndOffset()
+    {
+        var checkpointedOffset = recovery.IsForeign ? 0 : recovery.HighWatermark;
+        return Math.Max(checkpointedOffset, _summary?.LostCommittedEndOffset ?? 0);
     }
 
     private void RecoverProducers(long logStartOffset, long logEndOffset)

@@ -17,13 +17,21 @@ internal sealed class LoadedLogs(ReplicaMetadata metadata, LogDirectories direct
     /// <summary>Opens every log of every directory, several at a time.</summary>
     /// <param name="threads">Threads per directory (<c>num.recovery.threads.per.data.dir</c>).</param>
     /// <returns>
-    /// The replicas that belong here and have no log, each with the end offset that its log is known to have had, or 0.
+    /// The replicas that belong here and had no log, each with the end offset that its log is known to have had, or 0.
     /// </returns>
     public Dictionary<ReplicaId, long> Load(int threads)
     {
-        Parallel.ForEach(directories.All, directory => LoadDirectory(directory, threads));
+        Parallel.ForEach(
+            directories.All, directory => RunOrTakeOffline(directory, () => LoadDirectory(directory, threads)));
         ResolveDuplicateLogs();
-        return FindMissingLogs();
+        // First, because a new log makes its directory forget the ids of deleted topics.
+        var missingLogs = FindMissingLogs();
+        foreach (var directory in directories.All.Where(directory => !directories.IsOffline(directory.FullPath)))
+        {
+            RunOrTakeOffline(directory, () => ReplaceMissingLogs(directory));
+        }
+
+        return missingLogs;
     }
 
     /// <summary>Whether a replica without a log belongs in a directory that cannot tell where that log ended.</summary>
@@ -36,22 +44,56 @@ internal sealed class LoadedLogs(ReplicaMetadata metadata, LogDirectories direct
 
     private void LoadDirectory(LogDirectory directory, int threads)
     {
+        var report = directory.LoadLogs(metadata.SettingsOf, threads);
+        foreach (var folder in report.StrayFolders)
+        {
+            ReplicationEvents.StrayKept(logger, folder);
+        }
+
+        SetStrayLogsAside(directory);
+        DeleteStrayCopies(directory);
+    }
+
+    private void RunOrTakeOffline(LogDirectory directory, Action step)
+    {
         try
         {
-            var report = directory.LoadLogs(metadata.SettingsOf, threads);
-            foreach (var folder in report.StrayFolders)
-            {
-                ReplicationEvents.StrayKept(logger, folder);
-            }
-
-            SetStrayLogsAside(directory);
-            DeleteStrayCopies(directory);
+            step();
         }
         catch (LogIOException e) when (!MustPostponeStart(e))
         {
             // Take the partly loaded directory offline. The other directories continue to serve their logs.
             directories.DiskFailed(directory.FullPath, e);
         }
+    }
+
+    /// <summary>Replaces the lost logs at once, so that a crash cannot forget where they ended.</summary>
+    private void ReplaceMissingLogs(LogDirectory directory)
+    {
+        var topicIds = new Dictionary<TopicPartition, Guid>();
+        foreach (var partition in directory.MissingLogs.Keys)
+        {
+            if (metadata.Current.FindTopic(partition.Topic) is { } topic && MustReplace(directory, partition, topic.Id))
+            {
+                topicIds.Add(partition, topic.Id);
+            }
+        }
+
+        directory.ReplaceMissingLogs(topicIds, metadata.SettingsOf);
+    }
+
+    private bool MustReplace(LogDirectory directory, TopicPartition partition, Guid topicId)
+    {
+        var hasLog = directories.FindDirectoryWithLog(partition) is not null;
+        if (hasLog || !IsPlacedHere(partition, topicId) || !HasLostRecords(directory, partition, topicId))
+        {
+            return false;
+        }
+
+        // In another directory than the assigned one, the entry may be the leftover of a move.
+        var assigned = GetAssignedDirectory(partition);
+        var mayChooseDirectory = assigned == DirectoryIds.Unassigned && !directories.Failures.Any();
+        return assigned == directory.Identity.DirectoryId || mayChooseDirectory;
     }
 
     /// <summary>

@@ -34,7 +34,7 @@ public sealed class ReplicaLogs(
     private readonly IWorkThread _truncationThread = directories.Threads.StartWorkThread("milena.truncate");
 
     /// <summary>
-    /// The expected end offsets of the logs that were missing at the start, until new logs replace them.
+    /// The expected end offsets of the logs that were missing at the start, until their replicas open them.
     /// </summary>
     private ConcurrentDictionary<ReplicaId, long> _missingLogEndOffsets = new();
 
@@ -98,7 +98,7 @@ public sealed class ReplicaLogs(
                 partition, id.TopicId, metadata.SettingsOf(partition), assignedDirectory, GetDirectoriesToAvoid(image));
         if (_missingLogEndOffsets.TryRemove(id, out var expectedEndOffset))
         {
-            log.MarkIncomplete(expectedEndOffset);
+            log.MarkIncomplete(Math.Max(expectedEndOffset, log.ExpectedEndOffset));
         }
 
         return log;

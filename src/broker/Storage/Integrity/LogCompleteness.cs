@@ -13,13 +13,22 @@ internal sealed class LogCompleteness(
     LogRecovery recovery)
 {
     private readonly bool _isReplica = recovery.IsReplica;
-    private readonly long _committedAtStart = recovery.IsForeign ? 0 : recovery.HighWatermark;
     private volatile bool _mayBeIncomplete = loaded.MayBeIncomplete;
     private long _expectedEndOffset = loaded.ExpectedEndOffset;
+    private long _committedEndOffset = loaded.CommittedEndOffset;
 
     public bool MayBeIncomplete => _mayBeIncomplete;
     public long ExpectedEndOffset => Volatile.Read(ref _expectedEndOffset);
-    public bool HasLostCommittedEnd => Math.Min(_committedAtStart, ExpectedEndOffset) > offsets.End;
+    public bool HasLostCommittedEnd => ExpectedCommittedEndOffset > offsets.End;
+
+    private long ExpectedCommittedEndOffset => Math.Min(Volatile.Read(ref _committedEndOffset), ExpectedEndOffset);
+
+    /// <summary>Takes over what the log that this one replaces knew of its lost end.</summary>
+    public void InheritLoss(LogCompleteness replaced)
+    {
+        Volatile.Write(ref _committedEndOffset, Math.Max(_committedEndOffset, replaced.ExpectedCommittedEndOffset));
+        MarkIncomplete(replaced.ExpectedEndOffset);
+    }
 
     public void MarkIncomplete(long expectedEndOffset)
     {
@@ -69,7 +78,10 @@ internal sealed class LogCompleteness(
             var omittedSegments = withActive ? 0 : 1;
             var summaries = segments.All.SkipLast(omittedSegments).Select(SegmentSummary.Of);
             var summary =
-                new LogSummary(segments.GapsBelow, epochs.Checksum, MayBeIncomplete, ExpectedEndOffset, [.. summaries]);
+                new LogSummary(segments.GapsBelow, epochs.Checksum, MayBeIncomplete, ExpectedEndOffset, [.. summaries])
+                {
+                    LostCommittedEndOffset = HasLostCommittedEnd ? ExpectedCommittedEndOffset : 0,
+                };
             var needsSync = MustSurvivePowerCut(summary, withActive);
             if (needsSync)
             {

@@ -20,10 +20,12 @@ internal readonly record struct SegmentSummary(
 /// <remarks>
 /// ASCII lines of decimal numbers, separated by spaces:
 /// <code>
-/// first line     Version GapsBelow EpochsChecksum MayBeIncomplete ExpectedEndOffset
+/// first line     Version GapsBelow EpochsChecksum Incompleteness ExpectedEndOffset
 /// each segment   BaseOffset Size OffsetEntries LargestTimestamp TransactionsChecksum
 /// last line      CRC-32C of all lines before
 /// </code>
+/// Incompleteness is 0 for a complete log, and otherwise 1 plus <see cref="LostCommittedEndOffset"/>. Earlier versions
+/// read it as a flag.
 /// The file may be missing or out of date, as after a crash. A mismatch therefore only makes the log check or rebuild
 /// something, and never drops a record.
 /// </remarks>
@@ -41,6 +43,9 @@ internal sealed record LogSummary(
 {
     private const int Version = 0;
     private const int FieldsPerLine = 5;
+
+    /// <summary>The offset below which the records of the log's lost end were committed; 0 if none was.</summary>
+    public long LostCommittedEndOffset { get; init; }
 
     /// <summary>Null if the file is missing or damaged.</summary>
     public static LogSummary? TryRead(IDisk disk, string folder)
@@ -61,7 +66,7 @@ internal sealed record LogSummary(
 
         var lines = Encoding.ASCII.GetString(body).Split('\n', StringSplitOptions.RemoveEmptyEntries);
         var rows = lines.Select(ParseLine).ToList();
-        if (rows[0] is not [Version, var gapsBelow, var epochsChecksum, var incompleteFlag, var expectedEndOffset])
+        if (rows[0] is not [Version, var gapsBelow, var epochsChecksum, var incompleteness, var expectedEndOffset])
         {
             return null;
         }
@@ -72,17 +77,20 @@ internal sealed record LogSummary(
         }
 
         var segments = rows.Skip(1).Select(ToSegmentSummary);
-        return new LogSummary(gapsBelow, (uint)epochsChecksum, incompleteFlag != 0, expectedEndOffset, [.. segments]);
+        return new LogSummary(gapsBelow, (uint)epochsChecksum, incompleteness != 0, expectedEndOffset, [.. segments])
+        {
+            LostCommittedEndOffset = Math.Max(0, incompleteness - 1),
+        };
     }
 
     /// <summary>Does nothing if the file has this content.</summary>
     public void Write(IDisk disk, string folder, bool sync)
     {
         var text = new StringBuilder();
-        var incompleteFlag = MayBeIncomplete ? 1 : 0;
+        var incompleteness = MayBeIncomplete ? 1 + LostCommittedEndOffset : 0;
         text.Append(
             CultureInfo.InvariantCulture,
-            $"{Version} {GapsBelow} {EpochsChecksum} {incompleteFlag} {ExpectedEndOffset}\n");
+            $"{Version} {GapsBelow} {EpochsChecksum} {incompleteness} {ExpectedEndOffset}\n");
         foreach (var (baseOffset, size, entries, timestamp, transactions) in Segments)
         {
             text.Append(CultureInfo.InvariantCulture, $"{baseOffset} {size} {entries} {timestamp} {transactions}\n");

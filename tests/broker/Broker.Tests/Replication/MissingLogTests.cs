@@ -1,10 +1,11 @@
+using System.Collections.Concurrent;
 using Milena.Model;
 using Milena.Storage;
 using Milena.Support;
 
 namespace Milena.Broker.Tests.Replication;
 
-/// <summary>Tests what a broker reports if a partition's only replica has no folder at the start.</summary>
+/// <summary>Tests what a broker reports if a replica has no folder at the start.</summary>
 public sealed class MissingLogTests
 {
     private static readonly TopicPartition Single = new("single", 0);
@@ -40,13 +41,104 @@ public sealed class MissingLogTests
         Assert.Equal(0, first.BaseOffset);
     }
 
+    [Fact]
+    public async Task A_crash_at_any_step_of_the_start_does_not_forget_where_lost_logs_ended()
+    {
+        TopicPartition[] deleted = [new("first", 0), new("second", 0)];
+        var shortened = new TopicPartition("shortened", 0);
+        TopicPartition[] partitions = [.. deleted, shortened];
+        await using var cluster = TestCluster.Start();
+        foreach (var partition in partitions)
+        {
+            cluster.Controller.CreateTopic(partition.Topic, 1, [1]);
+            await cluster.AppendAsync(partition, Batches.Plain(5));
+        }
+
+        await cluster.StopAsync(1);
+        Array.ForEach(deleted, partition => cluster.DiskOf(1).DeleteFolder(FolderOf(partition)));
+        // A log that ends early makes the start rewrite the checkpoints.
+        cluster.DiskOf(1).DeleteFile(LogFiles.Path(FolderOf(shortened), 0, LogFiles.LogSuffix));
+
+        var crashedDisks = await CopyDiskAtEachStepOfStartAsync(cluster, partitions);
+
+        Assert.NotEmpty(crashedDisks);
+        foreach (var (step, disk) in crashedDisks.Index())
+        {
+            cluster.ReplaceDisk(1, disk);
+            cluster.StartNode(1);
+            foreach (var partition in partitions)
+            {
+                var offset = (await cluster.AppendAsync(partition, Batches.Plain())).BaseOffset;
+                Assert.Equal((step, partition, 5L), (step, partition, offset));
+            }
+
+            await cluster.StopAsync(1);
+        }
+    }
+
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public async Task Committed_offsets_are_not_reused_if_all_replicas_have_lost_their_folder(bool restartsTwice)
+    {
+        var partition = new TopicPartition("replicated", 0);
+        await using var cluster = TestCluster.Start();
+        cluster.Controller.CreateTopic(partition.Topic, 1, TestCluster.Ids);
+        await cluster.WaitUntilInSyncAsync(partition);
+        await cluster.AppendAsync(partition, Batches.Plain(5));
+        await cluster.WhenAsync(
+            "all replicas know that the records are committed",
+            () => cluster.Nodes.Values.All(node => node.Find(partition)!.HighWatermark == 5));
+        foreach (var id in TestCluster.Ids)
+        {
+            await cluster.StopAsync(id);
+            cluster.DiskOf(id).DeleteFolder(FolderOf(partition));
+        }
+
+        foreach (var id in restartsTwice ? TestCluster.Ids : [])
+        {
+            cluster.StartNode(id);
+            await cluster.StopAsync(id);
+        }
+
+        Array.ForEach(TestCluster.Ids, id => cluster.StartNode(id));
+
+        Assert.Equal(5, (await cluster.AppendAsync(partition, Batches.Plain())).BaseOffset);
+        Assert.Contains(
+            cluster.Nodes.Values.SelectMany(node => node.Host.Repairs.Damage),
+            damage => damage is { IsLost: true, Range: { From: 0, To: 5 } });
+    }
+
+    /// <summary>Runs broker 1 until it leads the partitions, and returns what crashes could have left.</summary>
+    private static async Task<FaultyDisk[]> CopyDiskAtEachStepOfStartAsync(
+        TestCluster cluster, TopicPartition[] partitions)
+    {
+        var disk = cluster.DiskOf(1);
+        var copies = new ConcurrentQueue<FaultyDisk>();
+        disk.Fault = (operation, _) =>
+        {
+            if (operation == DiskOperation.Move)
+            {
+                copies.Enqueue(disk.CopyAfterCrash(new Random(copies.Count)));
+            }
+        };
+        var node = cluster.StartNode(1);
+        await cluster.WhenAsync(
+            "broker 1 leads", () => partitions.All(partition => node.Find(partition)?.Leadership.IsLeader == true));
+        disk.Fault = null;
+        await cluster.StopAsync(1);
+        return [.. copies];
+    }
+
+    private static string FolderOf(TopicPartition partition) => Path.Combine(DataPath, partition.ToString());
+
     private static async Task<TestCluster> StopAndDeleteFolderAsync()
     {
         var cluster = TestCluster.Start();
         cluster.Controller.CreateTopic(Single.Topic, 1, [1]);
         await cluster.AppendAsync(Single, Batches.Plain(5));
         await cluster.StopAsync(1);
-        cluster.DiskOf(1).DeleteFolder(Path.Combine(DataPath, Single.ToString()));
+        cluster.DiskOf(1).DeleteFolder(FolderOf(Single));
         return cluster;
     }
 }

@@ -159,6 +159,9 @@ internal sealed class TestCluster : IAsyncDisposable
 
     public FaultyDisk DiskOf(int id) => _disks[id];
 
+    /// <summary>Gives a stopped broker another disk.</summary>
+    public void ReplaceDisk(int id, FaultyDisk disk) => _disks[id] = disk;
+
     /// <summary>
     /// Kills the node like SIGKILL. With <paramref name="losesPower"/>, unflushed data may also be lost.
     /// </summary>

@@ -1,0 +1,60 @@
+using System.Collections.Immutable;
+using Milena.Model;
+
+namespace Milena.Storage;
+
+// The logs whose folders are gone. Only the checkpoints show where they ended, until new logs have stored that.
+public sealed partial class LogDirectory
+{
+    /// <summary>
+    /// The partitions that had a checkpoint entry but no folder when the logs were loaded, with their checkpointed end
+    /// offsets. After a crash, this may include partitions that had just been deleted.
+    /// </summary>
+    public IReadOnlyDictionary<TopicPartition, long> MissingLogs { get; private set; } =
+        ImmutableDictionary<TopicPartition, long>.Empty;
+
+    /// <summary>Whether <see cref="MissingLogs"/> tells nothing, because the checkpoints were lost.</summary>
+    public bool HadLostCheckpoints { get; private set; }
+
+    /// <summary>
+    /// Creates empty logs that know where some of the <see cref="MissingLogs"/> ended. The checkpoints may then drop
+    /// the others. Call it after <see cref="LoadLogs"/>, before any log is used.
+    /// </summary>
+    /// <param name="topicIds">The partitions to replace, each with its topic's id.</param>
+    public void ReplaceMissingLogs(
+        IReadOnlyDictionary<TopicPartition, Guid> topicIds, Func<TopicPartition, LogSettings> settings) =>
+        GuardDiskAccess(() =>
+        {
+            foreach (var (partition, topicId) in topicIds)
+            {
+                ReplaceMissingLog(partition, topicId, settings(partition));
+            }
+
+            if (topicIds.Count > 0)
+            {
+                _environment.Disk.SyncFolder(FullPath);
+            }
+
+            _checkpoints.ReleaseEntries();
+            foreach (var partition in topicIds.Keys)
+            {
+                _checkpoints.LowerAfterTruncation(_logs[partition]);
+            }
+        });
+
+    private void FindMissingLogs(FolderScan scan)
+    {
+        MissingLogs = _checkpoints.KnownEndOffsets.ExceptBy(scan.Partitions.Keys, entry => entry.Key).ToDictionary();
+        HadLostCheckpoints = !IsNew && _checkpoints.AreEndOffsetsLost;
+        _checkpoints.KeepEntries(MissingLogs.Keys);
+    }
+
+    private void ReplaceMissingLog(TopicPartition partition, Guid topicId, LogSettings settings)
+    {
+        var recovery = _checkpoints.GetRecoveryState(partition, cleanShutdown: false);
+        var log = Log.Open(_folders.ChoosePath(partition), settings, _environment, recovery);
+        RegisterLog(log);
+        log.BindNewLogToTopic(topicId, _topicIds);
+        log.MarkIncomplete(MissingLogs[partition]);
+    }
+}
