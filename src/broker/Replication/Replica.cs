@@ -23,7 +23,6 @@ public sealed class Replica(ReplicaId id, TopicPartition topicPartition, Log log
     private bool _waitsForDiskSpace;
     private bool _followsInIsr;
     private bool _waitsForTieredStorage;
-    private UncheckedTail? _uncheckedTail;
     private bool _isActive;
     private TieredPartition? _tier;
     private KeyValuePair<int, FollowerProgress>[] _followers = [];
@@ -130,16 +129,6 @@ public sealed class Replica(ReplicaId id, TopicPartition topicPartition, Log log
     {
         get => Volatile.Read(ref _waitsForTieredStorage);
         set => Volatile.Write(ref _waitsForTieredStorage, value);
-    }
-
-    /// <summary>
-    /// Where the log ended when it began to lead in that epoch, although tiered storage may have had more. Null if the
-    /// store had no more.
-    /// </summary>
-    internal UncheckedTail? UncheckedTail
-    {
-        get => Volatile.Read(ref _uncheckedTail);
-        set => Volatile.Write(ref _uncheckedTail, value);
     }
 
     /// <summary>

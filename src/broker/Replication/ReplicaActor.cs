@@ -307,6 +307,12 @@ public sealed partial class ReplicaActor : UntypedPersistentActor, IWithTimers
     private void BecomeFollower(PartitionRegistration registration)
     {
         _follower.Follow(registration);
+        if (_role.FollowsLeader)
+        {
+            // That leader compares the partition with tiered storage now.
+            _role.RunDiskOperation("the log cannot follow its leader", _replica.Log.ClearUncheckedEnd);
+        }
+
         _repairs.StepDownIfDamaged();
     }
 

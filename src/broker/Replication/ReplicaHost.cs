@@ -81,9 +81,10 @@ public sealed class ReplicaHost : IDisposable
         if (tierStore is not null)
         {
             var quotas = new TierQuotas(configs, time);
+            var listingCheck = new TierListingCheck(Metadata, Repairs);
             Tiers = new TierMaintenance(
-                Directory, metadata, Contact, Repairs, tierStore, quotas, Settings.TierInterval, time, RecordTime,
-                logger);
+                Directory, metadata, Contact, Repairs, listingCheck, tierStore, quotas, Settings.TierInterval, time,
+                RecordTime, logger);
             TieredEndCheck = new TieredEndCheck(Tiers, Metadata, Repairs, logger);
         }
 

@@ -2,6 +2,7 @@ using Milena.Metadata.Configs;
 using Milena.Metadata.Image;
 using Milena.Model;
 using Milena.Storage;
+using Milena.Tier;
 
 namespace Milena.Replication;
 
@@ -63,6 +64,21 @@ public sealed class ReplicaMetadata(int brokerId, MetadataStore store, ConfigRes
     /// <inheritdoc cref="MirrorRecords.FindTruncation"/>
     internal PartitionTruncation? FindTruncation(ReplicaId id) =>
         MirrorRecords.FindTruncation(store.Current, id.TopicId, id.Partition);
+
+    /// <summary>Adds to a log's end the records that a failback has removed.</summary>
+    internal LogTail DescribeTail(ReplicaId id, EpochEnd end)
+    {
+        var tail = new LogTail(end.EndOffset, end.Epoch);
+        // The order to truncate stays in the metadata also if it was declined. A blank log keeps all that it can.
+        if (tail.EndOffset == 0 || FindTruncation(id) is not { } truncation)
+        {
+            return tail;
+        }
+
+        return tail with { Cut = new EpochEnd(truncation.LeaderEpoch, truncation.Offset) };
+    }
+
+    internal bool IsMirrored(ReplicaId id) => MirrorRole.Of(store.Current.Mirrors.Find(id.TopicId)) is not null;
 
     internal bool IsOrderedToTruncate(ReplicaId id) =>
         MirrorRecords.IsTruncatingLeader(store.Current, id.TopicId, id.Partition, id.BrokerId);

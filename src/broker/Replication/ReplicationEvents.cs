@@ -171,4 +171,7 @@ internal static partial class ReplicationEvents
     [LoggerMessage(
         43, LogLevel.Warning, "{Partition}: the log cannot be compared with tiered storage: {Reason}")]
     public static partial void TierNotCompared(ILogger logger, TopicPartition partition, string reason);
+
+    [LoggerMessage(44, LogLevel.Error, "{Partition}: from offset {Offset} on, {Reason}")]
+    public static partial void DiffersFromTier(ILogger logger, TopicPartition partition, long offset, string reason);
 }

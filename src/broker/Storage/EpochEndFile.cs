@@ -7,7 +7,10 @@ internal sealed class EpochEndFile(LogFolder folder, string name)
 {
     private volatile Content? _content = ReadContent(folder, name);
 
-    public EpochEnd End => _content?.End ?? EpochEnd.Unknown;
+    public EpochEnd End => StoredEnd ?? EpochEnd.Unknown;
+
+    /// <summary>Null if the file is missing or damaged.</summary>
+    public EpochEnd? StoredEnd => _content?.End;
 
     public void Write(EpochEnd end)
     {
@@ -17,6 +20,17 @@ internal sealed class EpochEndFile(LogFolder folder, string name)
             var line = string.Create(CultureInfo.InvariantCulture, $"{end.Epoch} {end.EndOffset}");
             TextCheckpoint.Write(folder.Disk, Path.Combine(folder.FullPath, name), [line], sync: true);
             _content = new Content(end);
+        }
+    }
+
+    public void Delete()
+    {
+        lock (folder.CloseLock)
+        {
+            ObjectDisposedException.ThrowIf(folder.IsClosed, typeof(Log));
+            folder.Disk.DeleteFile(Path.Combine(folder.FullPath, name));
+            folder.Disk.SyncFolder(folder.FullPath);
+            _content = null;
         }
     }
 

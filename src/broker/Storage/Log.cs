@@ -46,6 +46,7 @@ public sealed partial class Log : IDisposable
     private readonly LogRetention _retention;
     private readonly SegmentRepair _repair;
     private readonly EpochEndFile _lastStartOver;
+    private readonly EpochEndFile _uncheckedEnd;
 
     /// <summary>This log's entry in the checkpoint of start offsets; 0 if it has none.</summary>
     private long _checkpointedStartOffset;
@@ -59,6 +60,7 @@ public sealed partial class Log : IDisposable
         HasRebuiltEpochs = loaded.HasRebuiltEpochs;
         TopicId = PartitionMetadata.TryRead(folder.Disk, folder.FullPath);
         _lastStartOver = new EpochEndFile(folder, LogFiles.StartOver);
+        _uncheckedEnd = new EpochEndFile(folder, LogFiles.UncheckedEnd);
 
         _offsets = new LogOffsets(loaded.LogStartOffset, recovery.HighWatermark, loaded.LogEndOffset);
         Segments = new LogSegments(folder, _offsets, [.. loaded.Segments], loaded.GapsBelow);
@@ -617,6 +619,24 @@ public sealed partial class Log : IDisposable
 
     /// <summary>Sets <see cref="LastStartOver"/> durably. Blocks on the disk.</summary>
     public void SetLastStartOver(EpochEnd startOver) => _folder.GuardWrite(() => _lastStartOver.Write(startOver));
+
+    /// <summary>
+    /// Where the log ended when it began to lead, although tiered storage may have had more. Null once a comparison
+    /// has found no conflict. Thread-safe.
+    /// </summary>
+    public EpochEnd? UncheckedEnd => _uncheckedEnd.StoredEnd;
+
+    /// <summary>Sets <see cref="UncheckedEnd"/> durably. Blocks on the disk.</summary>
+    public void SetUncheckedEnd(EpochEnd end) => _folder.GuardWrite(() => _uncheckedEnd.Write(end));
+
+    /// <summary>Blocks on the disk if there is an <see cref="UncheckedEnd"/>.</summary>
+    public void ClearUncheckedEnd()
+    {
+        if (UncheckedEnd is not null)
+        {
+            _folder.GuardWrite(_uncheckedEnd.Delete);
+        }
+    }
 
     /// <summary>
     /// Raises the log start offset, for DeleteRecords or to follow the leader; never lowers it. Whole segments below it

@@ -73,6 +73,7 @@ public sealed class LogCopy(Log source, Log target)
             target.SetLastStartOver(source.LastStartOver);
         }
 
+        CopyUncheckedEnd();
         var purgedOffset = source.PurgedOffset;
         if (target.MustAdoptPurgedOffset(purgedOffset))
         {
@@ -126,6 +127,18 @@ public sealed class LogCopy(Log source, Log target)
         if (source.LeaderEpochs.Latest is { } epoch)
         {
             target.AssignLeaderEpoch(epoch);
+        }
+    }
+
+    private void CopyUncheckedEnd()
+    {
+        if (source.UncheckedEnd is not { } end)
+        {
+            target.ClearUncheckedEnd();
+        }
+        else if (target.UncheckedEnd != end)
+        {
+            target.SetUncheckedEnd(end);
         }
     }
 

@@ -28,6 +28,9 @@ public static class LogFiles
     /// <summary>Holds <see cref="Log.LastStartOver"/>. Kafka and earlier versions ignore it.</summary>
     public const string StartOver = "start-over-checkpoint";
 
+    /// <summary>Holds <see cref="Log.UncheckedEnd"/>. Kafka and earlier versions ignore it.</summary>
+    public const string UncheckedEnd = "unchecked-end-checkpoint";
+
     /// <summary>Holds the <see cref="LogSummary"/>.</summary>
     public const string Summary = "log-summary";
 

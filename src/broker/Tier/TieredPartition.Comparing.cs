@@ -30,14 +30,41 @@ public sealed partial class TieredPartition
 
     /// <summary>Sets <see cref="ConflictOffset"/> if the store continues a log beyond where it began to lead.</summary>
     /// <remarks>Call it before this object is used.</remarks>
-    public void CheckFormerTail(Log log, LogTail tail)
+    public async Task CheckFormerTailAsync(Log log, LogTail tail, CancellationToken cancellation)
     {
         // This leader may have deleted records meanwhile, and marked the store up to its log's start.
-        if (FindEndOffset(tail) > Math.Max(tail.EndOffset, log.LogStartOffset))
+        var endOffset = FindEndOffset(tail);
+        if (endOffset <= Math.Max(tail.EndOffset, log.LogStartOffset))
+        {
+            return;
+        }
+
+        // Another leader may have copied this log's later records.
+        if (!await HasSameBatchAsync(log, endOffset - 1, cancellation).ConfigureAwait(false))
         {
             _copiedTo = Math.Min(_copiedTo, tail.EndOffset);
             ConflictOffset = _copiedTo;
         }
+    }
+
+    /// <summary>Whether the store's last record is not the log's, and no copy has begun to replace it.</summary>
+    /// <param name="cut">What a failback has removed; null if none has.</param>
+    public async Task<bool> EndsWithOtherRecordsAsync(Log log, EpochEnd? cut, CancellationToken cancellation)
+    {
+        var tail = new LogTail(log.LogEndOffset, LastEpoch: int.MinValue, cut);
+        if (FindLastPart(tail.LastEpoch) is not { } lastPart)
+        {
+            return false;
+        }
+
+        var endOffset = tail.ApplyCut(lastPart.To, lastPart.Object.LastEpoch);
+        if (endOffset <= CopiedTo)
+        {
+            return false;
+        }
+
+        return endOffset > log.LogEndOffset
+            || await HasOtherBatchAsync(log, endOffset - 1, cancellation).ConfigureAwait(false);
     }
 
     /// <summary>The missing offsets that cut off older, unexpired records; null if there are none.</summary>
@@ -105,12 +132,18 @@ public sealed partial class TieredPartition
             return Map.FindGap(log.LogEndOffset) is null && HaveExpiredBelow(log, log.LogEndOffset);
         }
 
-        if (!MayLackRecordsBelow(log, firstStoredOffset) || ReadLocalHeader(log, log.LogEndOffset - 1) is not { } local)
+        return MayLackRecordsBelow(log, firstStoredOffset)
+            && await HasSameBatchAsync(log, log.LogEndOffset - 1, cancellation).ConfigureAwait(false);
+    }
+
+    private async Task<bool> HasSameBatchAsync(Log log, long offset, CancellationToken cancellation)
+    {
+        if (offset >= log.LogEndOffset || ReadLocalHeader(log, offset) is not { } local)
         {
             return false;
         }
 
-        var stored = await ReadStoredHeaderAsync(log.LogEndOffset - 1, cancellation).ConfigureAwait(false);
+        var stored = await ReadStoredHeaderAsync(offset, cancellation).ConfigureAwait(false);
         return stored is { } other && IsSameBatch(local, other);
     }
 

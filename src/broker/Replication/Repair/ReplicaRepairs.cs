@@ -168,7 +168,7 @@ public sealed class ReplicaRepairs : IDisposable
 
     /// <summary>Reports a loss of unknown size once, as an empty range at the offset where the log continues.</summary>
     internal void OnTailLost(Replica replica, long offset, string reason) =>
-        ReportLossOnce(replica, offset, reason, DamageKind.LostRecords);
+        TryAddLossAt(replica, offset, reason, DamageKind.LostRecords);
 
     /// <summary>Reports once that neither the disk nor tiered storage has some offsets.</summary>
     internal void OnTierGap(Replica replica, long from, long to)
@@ -191,12 +191,20 @@ public sealed class ReplicaRepairs : IDisposable
         const string reason =
             "tiered storage has records that this disk lacks, as after a start from an old copy. The broker "
             + "stops copying the partition; see 'Resolve a conflict' on the manual's page on tiered storage";
-        OnTailLost(replica, offset, reason);
+        ReportTierDifference(replica, offset, reason);
+    }
+
+    internal void OnTieredRecordsReplaced(Replica replica, long offset)
+    {
+        const string reason =
+            "tiered storage has records that this log lacks, as after an unclean election or a start from an old copy. "
+            + "The log's next segment replaces them; see 'Resolve a conflict' on the manual's page on tiered storage";
+        ReportTierDifference(replica, offset, reason);
     }
 
     /// <summary>Reports committed records that a follower has cut, as an empty range at the first of them.</summary>
     internal void OnCommittedRecordsCut(Replica replica, long offset, string reason) =>
-        ReportLossOnce(replica, offset, reason, DamageKind.CutByFollower);
+        TryAddLossAt(replica, offset, reason, DamageKind.CutByFollower);
 
     /// <summary>Reports a transaction that is still open where its producer's next one begins.</summary>
     internal void OnMarkerLost(Replica replica, LostMarker marker, long nextFirstOffset)
@@ -250,13 +258,25 @@ public sealed class ReplicaRepairs : IDisposable
         return new DamagedRange(end, expectedEnd, reason);
     }
 
-    private void ReportLossOnce(Replica replica, long offset, string reason, DamageKind kind)
+    private void ReportTierDifference(Replica replica, long offset, string reason)
+    {
+        if (TryAddLossAt(replica, offset, reason, DamageKind.LostRecords))
+        {
+            ReplicationEvents.DiffersFromTier(_logger, replica.TopicPartition, offset, reason);
+        }
+    }
+
+    /// <returns>False if the loss is already reported.</returns>
+    private bool TryAddLossAt(Replica replica, long offset, string reason, DamageKind kind)
     {
         var loss = new Loss(replica.Id, new DamagedRange(offset, offset, reason), kind);
-        if (!_losses.Contains(loss))
+        if (_losses.Contains(loss))
         {
-            AddLoss(loss);
+            return false;
         }
+
+        AddLoss(loss);
+        return true;
     }
 
     private void AddLoss(Loss loss) => ImmutableInterlocked.Update(ref _losses, losses => losses.Add(loss));

@@ -4,9 +4,6 @@ using Milena.Tier;
 
 namespace Milena.Replication;
 
-/// <summary>The end of a log that leads in an epoch, although tiered storage may continue it.</summary>
-internal sealed record UncheckedTail(int LeaderEpoch, LogTail Tail);
-
 /// <summary>
 /// The step of a takeover that compares the log's end with tiered storage. A log that ends below the store's end has
 /// lost records that the store still has. If it continued there, its new records would replace them.
@@ -23,8 +20,8 @@ internal sealed class TieredEndCheck(
     public async Task<bool> TryContinueAfterStoreAsync(
         Replica replica, Takeover takeover, Func<Action<Log>, Task<bool>> tryChangeLog)
     {
-        replica.UncheckedTail = null;
-        var tail = DescribeTail(replica);
+        var end = new EpochEnd(replica.Log.LeaderEpochs.Latest ?? int.MinValue, replica.Log.LogEndOffset);
+        var tail = metadata.DescribeTail(replica.Id, end);
         var hasLostEnd = ReplicaRepairs.FindLostEnd(replica.Log) is not null;
         TierEnd storeEnd;
         try
@@ -40,8 +37,7 @@ internal sealed class TieredEndCheck(
         catch (Exception e) when (e is TierStoreException or TimeoutException)
         {
             ReplicationEvents.TierNotCompared(logger, replica.TopicPartition, e.Message);
-            LeaveCheckToLeader(replica, takeover, tail);
-            return true;
+            return await TryLeaveCheckToLeaderAsync(replica, takeover, end, tryChangeLog).ConfigureAwait(false);
         }
 
         if (storeEnd.Offset <= tail.EndOffset)
@@ -49,17 +45,10 @@ internal sealed class TieredEndCheck(
             return true;
         }
 
-        if (!storeEnd.HoldsLog && takeover.AllowsUncleanElection)
-        {
-            ReportLostTail(replica, takeover, tail.EndOffset, "the topic prefers its leader's log to tiered storage");
-            return true;
-        }
-
         if (!storeEnd.HoldsLog)
         {
-            // Each may have records that the other lacks. The leader keeps both, and reports the conflict.
-            LeaveCheckToLeader(replica, takeover, tail);
-            return true;
+            // Each may have records that the other lacks. The leader reports that.
+            return await TryLeaveCheckToLeaderAsync(replica, takeover, end, tryChangeLog).ConfigureAwait(false);
         }
 
         if (!await tryChangeLog(log => StartOver(log, storeEnd.Offset)).ConfigureAwait(false))
@@ -68,32 +57,26 @@ internal sealed class TieredEndCheck(
         }
 
         ReplicationEvents.ContinuesAfterTier(logger, replica.TopicPartition, storeEnd.Offset);
-        // The takeover reports a known range next.
-        if (ReplicaRepairs.FindLostEnd(replica.Log) is null)
+        // The takeover reports a known range next, and a mirror fetches the records again.
+        if (ReplicaRepairs.FindLostEnd(replica.Log) is null && takeover.KeepsOffsets)
         {
-            const string reason = "its disk lacked records, and tiered storage ends there";
-            ReportLostTail(replica, takeover, storeEnd.Offset, reason);
+            repairs.OnTailLost(replica, storeEnd.Offset, "its disk lacked records, and tiered storage ends there");
         }
 
         return true;
     }
 
-    private void ReportLostTail(Replica replica, Takeover takeover, long offset, string reason)
+    private static Task<bool> TryLeaveCheckToLeaderAsync(
+        Replica replica, Takeover takeover, EpochEnd end, Func<Action<Log>, Task<bool>> tryChangeLog)
     {
-        // A mirror fetches the records again.
-        if (takeover.KeepsOffsets)
+        // A topic that allows unclean elections prefers its leader's records, without an operator. An earlier end
+        // stays, because the records after it are unchecked too.
+        if (takeover.AllowsUncleanElection || replica.Log.UncheckedEnd is not null)
         {
-            repairs.OnTailLost(replica, offset, reason);
+            return Task.FromResult(true);
         }
-    }
 
-    private static void LeaveCheckToLeader(Replica replica, Takeover takeover, LogTail tail)
-    {
-        // A topic that allows unclean elections prefers its leader's records, without an operator.
-        if (!takeover.AllowsUncleanElection)
-        {
-            replica.UncheckedTail = new UncheckedTail(takeover.LeaderEpoch, tail);
-        }
+        return tryChangeLog(log => log.SetUncheckedEnd(end));
     }
 
     private static void StartOver(Log log, long offset)
@@ -101,17 +84,5 @@ internal sealed class TieredEndCheck(
         // Other replicas may have records beyond the store's end.
         log.MarkIncomplete(log.ExpectedEndOffset);
         log.TruncateFullyAndStartAt(offset);
-    }
-
-    private LogTail DescribeTail(Replica replica)
-    {
-        var tail = new LogTail(replica.Log.LogEndOffset, replica.Log.LeaderEpochs.Latest ?? int.MinValue);
-        // The order to truncate stays in the metadata also if it was declined. A blank log keeps all that it can.
-        if (tail.EndOffset == 0 || metadata.FindTruncation(replica.Id) is not { } truncation)
-        {
-            return tail;
-        }
-
-        return tail with { Cut = new EpochEnd(truncation.LeaderEpoch, truncation.Offset) };
     }
 }

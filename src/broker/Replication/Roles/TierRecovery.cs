@@ -56,8 +56,6 @@ internal sealed class TierRecovery(
         }
 
         _hasStoreResponded = true;
-        // The log has taken no records since its takeover, and continues after the store now.
-        replica.UncheckedTail = null;
         if (endOffset <= 0)
         {
             return _deferredAssignment;

@@ -36,6 +36,7 @@ public sealed class TierMaintenance : IDisposable
     private readonly MetadataStore _metadata;
     private readonly ControllerContact _contact;
     private readonly ReplicaRepairs _repairs;
+    private readonly TierListingCheck _listingCheck;
     private readonly TimeSpan _interval;
     private readonly TimeProvider _time;
     private readonly WatchedTierStore _store;
@@ -63,6 +64,7 @@ public sealed class TierMaintenance : IDisposable
         MetadataStore metadata,
         ControllerContact contact,
         ReplicaRepairs repairs,
+        TierListingCheck listingCheck,
         ITierStore store,
         TierQuotas quotas,
         TimeSpan interval,
@@ -74,6 +76,7 @@ public sealed class TierMaintenance : IDisposable
         _metadata = metadata;
         _contact = contact;
         _repairs = repairs;
+        _listingCheck = listingCheck;
         Quotas = quotas;
         _interval = interval;
         _time = time;
@@ -309,8 +312,7 @@ public sealed class TierMaintenance : IDisposable
                 _context, replica.Id.TopicId, replica.Id.Partition, leadership.Epoch, replica.Log,
                 replica.Waiters.Wake, cancellation)
                 .ConfigureAwait(false);
-            CheckFormerTail(replica, tier);
-            ReportGap(replica, tier, startBeforeListing);
+            await _listingCheck.RunAsync(replica, tier, startBeforeListing, cancellation).ConfigureAwait(false);
             replica.Tier = tier;
             replica.Waiters.Wake();
             _replicas.Changed.Notify();
@@ -318,40 +320,6 @@ public sealed class TierMaintenance : IDisposable
         }
 
         return false;
-    }
-
-    /// <summary>Makes up for a comparison with the store that the takeover has left open.</summary>
-    private static void CheckFormerTail(Replica replica, TieredPartition tier)
-    {
-        if (replica.UncheckedTail is not { } former || former.LeaderEpoch != tier.LeaderEpoch)
-        {
-            return;
-        }
-
-        tier.CheckFormerTail(replica.Log, former.Tail);
-        if (tier.ConflictOffset is null)
-        {
-            // This leader's own copies will soon pass that end.
-            replica.UncheckedTail = null;
-        }
-    }
-
-    /// <param name="tier">A new listing, which the replica does not have yet.</param>
-    private void ReportGap(Replica replica, TieredPartition tier, long localStart)
-    {
-        if (tier.FindGap(localStart, replica.Log.Settings) is not { } gap)
-        {
-            _repairs.WithdrawTierGaps(replica);
-            return;
-        }
-
-        // DeleteRecords moves the local start before it marks the store.
-        var isFirstListing = replica.Tier is null;
-        var mayAwaitStartMark = gap.To == localStart && !isFirstListing;
-        if (!mayAwaitStartMark)
-        {
-            _repairs.OnTierGap(replica, gap.From, gap.To);
-        }
     }
 
     private async Task RetryStartMarkAsync(Replica replica, CancellationToken cancellation)

@@ -120,8 +120,9 @@ public sealed class TierLoopTests
     {
         var node = cluster.Nodes[1];
         var quotas = new TierQuotas(new ConfigResolver(cluster.Settings, 1), TimeProvider.System);
+        var listingCheck = new TierListingCheck(node.Host.Metadata, node.Host.Repairs);
         var upkeep = new TierMaintenance(
-            node.Host.Directory, node.Metadata, node.Host.Contact, node.Host.Repairs, store, quotas,
+            node.Host.Directory, node.Metadata, node.Host.Contact, node.Host.Repairs, listingCheck, store, quotas,
             TimeSpan.FromHours(1), TimeProvider.System, TimeProvider.System, NullLogger.Instance);
         upkeep.Start();
         return upkeep;

@@ -160,6 +160,39 @@ public sealed class TieredLossTests : IAsyncLifetime
     }
 
     [Fact]
+    public async Task A_conflict_outlives_restarts_until_the_operator_accepts_the_loss_of_the_tiered_records()
+    {
+        await ReuseTieredOffsetsWhileStoreFailsAsync();
+        await StartNodeAsync();
+        await WhenLossIsReportedAsync("stops copying");
+        await _cluster.StopAsync(1);
+        await StartNodeAsync();
+        await WhenLossIsReportedAsync("stops copying");
+        await _cluster.StopAsync(1);
+
+        await StartNodeAsync("--set", $"milena.repair.accept-loss={LogFolder}");
+        await WhenLossIsReportedAsync("replaces them");
+        await MoveAllRecordsToStoreAsync();
+        await _cluster.StopAsync(1);
+        await StartNodeAsync();
+
+        Assert.Equal([0, 1, 2, 3, 4, 5], await ReadOffsetsUpToAsync(LatestEnd - 1));
+        Assert.Empty(_cluster[1].Replicas.Repairs.Damage);
+    }
+
+    [Fact]
+    public async Task A_leader_that_knows_nothing_of_the_reused_offsets_reports_the_tiered_records_that_it_replaces()
+    {
+        await ReuseTieredOffsetsWhileStoreFailsAsync();
+        // A follower has the same log without this file.
+        File.Delete(Path.Combine(Data, LogFolder, LogFiles.UncheckedEnd));
+
+        await StartNodeAsync();
+
+        await WhenLossIsReportedAsync("replaces them");
+    }
+
+    [Fact]
     public async Task A_missing_object_that_cuts_off_older_ones_raises_an_alert()
     {
         await StartNodeAsync();
@@ -212,6 +245,10 @@ public sealed class TieredLossTests : IAsyncLifetime
         await StartNodeAsync();
 
         Assert.Equal(LatestEnd, Wire.Append(Batches.Plain()));
+        Assert.NotNull(LocalLog.UncheckedEnd);
+        Directory.Move(UnmountedStore, Store);
+        await MoveAllRecordsToStoreAsync();
+        Assert.Null(LocalLog.UncheckedEnd);
         Assert.Empty(_cluster[1].Replicas.Repairs.Damage);
     }
 
@@ -231,6 +268,17 @@ public sealed class TieredLossTests : IAsyncLifetime
         await Wait.UntilAsync(() => _cluster[1].Replicas.Repairs.Damage.Any(damage => damage.IsLost));
 
         await AssertLogContinuesAtAsync(LatestEnd);
+    }
+
+    /// <summary>Leaves the node stopped, with a log that has passed the store's end, and the store working.</summary>
+    private async Task ReuseTieredOffsetsWhileStoreFailsAsync()
+    {
+        ReplaceFiles(Copy.Early, Copy.Early);
+        Directory.Move(Store, UnmountedStore);
+        await StartNodeAsync();
+        Assert.Equal(EarlyEnd, Wire.Append(Batches.Plain(records: LatestEnd - EarlyEnd)));
+        await _cluster.StopAsync(1);
+        Directory.Move(UnmountedStore, Store);
     }
 
     /// <summary>The next record gets this offset, and all stay readable when it has moved to the store too.</summary>

@@ -36,7 +36,7 @@ public sealed class TierComparisonTests
 
         var log = CreateLog(epoch: 1, batches: 3);
         var tier = await OpenAsync(log, leaderEpoch: 9);
-        tier.CheckFormerTail(log, new LogTail(log.LogEndOffset, LastEpoch: 1));
+        await tier.CheckFormerTailAsync(log, new LogTail(log.LogEndOffset, LastEpoch: 1), CancellationToken.None);
 
         Assert.Equal(new TierEnd(5, HoldsLog: false), await FindEndAsync(log, lastEpoch: 1));
         Assert.Equal(missingOffset, tier.ConflictOffset);
@@ -156,9 +156,51 @@ public sealed class TierComparisonTests
         var log = CreateLog(epoch: 1, batches);
         var tier = await OpenAsync(log, leaderEpoch: 9);
 
-        tier.CheckFormerTail(log, new LogTail(batches, LastEpoch: 1));
+        await tier.CheckFormerTailAsync(log, new LogTail(batches, LastEpoch: 1), CancellationToken.None);
 
         Assert.Equal(conflict, tier.ConflictOffset);
+    }
+
+    [Theory]
+    [InlineData(10, null)]
+    [InlineData(77, 0L)]
+    public async Task Objects_beyond_the_offset_at_which_a_log_began_to_lead_conflict_only_if_they_differ(
+        int valueBytes, long? conflict)
+    {
+        await CopyAsync(CreateLog(epoch: 1, batches: 5), leaderEpoch: 1);
+        var log = CreateLog(epoch: 1, batches: 7, valueBytes);
+        var tier = await OpenAsync(log, leaderEpoch: 9);
+
+        await tier.CheckFormerTailAsync(log, new LogTail(EndOffset: 3, LastEpoch: 1), CancellationToken.None);
+
+        Assert.Equal(conflict, tier.ConflictOffset);
+    }
+
+    [Theory]
+    [InlineData(1, 5, 10, false)]
+    [InlineData(1, 7, 10, false)]
+    [InlineData(1, 3, 10, true)]
+    [InlineData(2, 3, 77, true)]
+    [InlineData(2, 7, 77, true)]
+    public async Task A_log_notices_that_the_store_ends_with_other_records(
+        int epoch, int batches, int valueBytes, bool differs)
+    {
+        await CopyAsync(CreateLog(epoch: 1, batches: 5), leaderEpoch: 1);
+        var log = CreateLog(epoch, batches, valueBytes);
+
+        Assert.Equal(differs, await EndsWithOtherRecordsAsync(log));
+    }
+
+    [Fact]
+    public async Task Records_that_a_failback_has_cut_or_a_copy_has_begun_to_replace_are_no_other_records()
+    {
+        await CopyAsync(CreateLog(epoch: 1, batches: 5), leaderEpoch: 1);
+        Assert.False(await EndsWithOtherRecordsAsync(CreateLog(epoch: 1, batches: 3), cut: new EpochEnd(1, 3)));
+
+        var elected = CreateLog(epoch: 2, batches: 3, valueBytes: 77);
+        await CopyAsync(elected, leaderEpoch: 2);
+
+        Assert.False(await EndsWithOtherRecordsAsync(elected));
     }
 
     [Fact]
@@ -169,7 +211,7 @@ public sealed class TierComparisonTests
         await TieredPartition.WriteStartMarkAsync(CreateContext(), Topic, 0, new(7, 9), CancellationToken.None);
         var tier = await OpenAsync(log, leaderEpoch: 9);
 
-        tier.CheckFormerTail(log, new LogTail(EndOffset: 5, LastEpoch: 1));
+        await tier.CheckFormerTailAsync(log, new LogTail(EndOffset: 5, LastEpoch: 1), CancellationToken.None);
 
         Assert.Null(tier.ConflictOffset);
     }
@@ -217,6 +259,12 @@ public sealed class TierComparisonTests
         {
             await _store.DeleteAsync(name, CancellationToken.None);
         }
+    }
+
+    private async Task<bool> EndsWithOtherRecordsAsync(Log log, EpochEnd? cut = null)
+    {
+        var tier = await OpenAsync(log, leaderEpoch: 9);
+        return await tier.EndsWithOtherRecordsAsync(log, cut, CancellationToken.None);
     }
 
     private Task<TieredPartition> OpenAsync(Log log, int leaderEpoch) =>

@@ -1,0 +1,74 @@
+using Milena.Storage;
+using Milena.Tier;
+
+namespace Milena.Replication;
+
+/// <summary>Checks a leader's new listing of the store for conflicts with its log, and for gaps.</summary>
+internal sealed class TierListingCheck(ReplicaMetadata metadata, ReplicaRepairs repairs)
+{
+    /// <param name="tier">A new listing, which the replica does not have yet.</param>
+    /// <param name="localStart">The log's start offset before the listing.</param>
+    public async Task RunAsync(Replica replica, TieredPartition tier, long localStart, CancellationToken cancellation)
+    {
+        await CheckFormerEndAsync(replica, tier, cancellation).ConfigureAwait(false);
+        await ReportReplacedRecordsAsync(replica, tier, cancellation).ConfigureAwait(false);
+        ReportGap(replica, tier, localStart);
+    }
+
+    /// <summary>Makes up for a comparison with the store that a takeover has left open.</summary>
+    private async Task CheckFormerEndAsync(Replica replica, TieredPartition tier, CancellationToken cancellation)
+    {
+        if (replica.Log.UncheckedEnd is not { } end)
+        {
+            return;
+        }
+
+        if (!repairs.PartitionsAcceptingAnyLoss.Contains(replica.TopicPartition))
+        {
+            var tail = metadata.DescribeTail(replica.Id, end);
+            await tier.CheckFormerTailAsync(replica.Log, tail, cancellation).ConfigureAwait(false);
+        }
+
+        if (tier.ConflictOffset is null)
+        {
+            // This leader's own copies will soon pass that end.
+            replica.Log.ClearUncheckedEnd();
+        }
+    }
+
+    /// <summary>
+    /// Reports tiered records that the log is about to replace. That is right after an unclean election, but a leader
+    /// cannot tell it from the reuse of offsets by an earlier leader.
+    /// </summary>
+    private async Task ReportReplacedRecordsAsync(Replica replica, TieredPartition tier, CancellationToken cancellation)
+    {
+        // A conflict has its own report, and a mirror follows its source.
+        if (tier.ConflictOffset is not null || metadata.IsMirrored(replica.Id))
+        {
+            return;
+        }
+
+        var cut = metadata.DescribeTail(replica.Id, new EpochEnd(tier.LeaderEpoch, replica.Log.LogEndOffset)).Cut;
+        if (await tier.EndsWithOtherRecordsAsync(replica.Log, cut, cancellation).ConfigureAwait(false))
+        {
+            repairs.OnTieredRecordsReplaced(replica, tier.CopiedTo);
+        }
+    }
+
+    private void ReportGap(Replica replica, TieredPartition tier, long localStart)
+    {
+        if (tier.FindGap(localStart, replica.Log.Settings) is not { } gap)
+        {
+            repairs.WithdrawTierGaps(replica);
+            return;
+        }
+
+        // DeleteRecords moves the local start before it marks the store.
+        var isFirstListing = replica.Tier is null;
+        var mayAwaitStartMark = gap.To == localStart && !isFirstListing;
+        if (!mayAwaitStartMark)
+        {
+            repairs.OnTierGap(replica, gap.From, gap.To);
+        }
+    }
+}
