@@ -3,8 +3,8 @@ using System.Globalization;
 namespace Milena.Tier;
 
 /// <summary>
-/// A mark in the store that DeleteRecords leaves: the records below an offset are deleted, although an object may still
-/// hold some.
+/// A mark in the store that DeleteRecords or retention leaves: the records below an offset are deleted, although an
+/// object may still hold some.
 /// </summary>
 /// <param name="LeaderEpoch">
 /// The mark holds for the objects of this and earlier leaders only. After an unclean election, a later leader gives the

@@ -159,7 +159,7 @@ public sealed partial class TieredPartition
         return Map.FindGap(offset) is null && (ReachesSizeLimit(log.Settings) || HaveExpiredBelow(log, offset));
     }
 
-    /// <summary>Retention deletes an object for its size only if the rest still reaches the limit.</summary>
+    /// <summary>Earlier versions left no mark when they deleted an object for its size.</summary>
     private bool ReachesSizeLimit(LogSettings settings) =>
         settings.RetentionBytes >= 0 && Map.Parts.Sum(part => part.Bytes) >= settings.RetentionBytes;
 

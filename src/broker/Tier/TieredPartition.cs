@@ -25,9 +25,9 @@ public sealed partial class TieredPartition
     private long _copiedTo;
     private volatile bool _isStale;
 
-    /// <summary>The mark that must be in the store before the partition's last object is deleted.</summary>
-    private TierStart? _unwrittenEndMark;
-    private TierStart? _writtenEndMark;
+    /// <summary>The mark of the objects that retention has deleted, until it is in the store.</summary>
+    private TierStart? _unwrittenExpiryMark;
+    private TierStart? _writtenExpiryMark;
 
     private TieredPartition(
         TierContext context,
@@ -197,32 +197,38 @@ public sealed partial class TieredPartition
         var nowMs = _context.Time.GetUtcNow().ToUnixTimeMilliseconds();
         ExpireMappedObjects(log, settings, nowMs);
         ExpireUnmappedObjects(log, settings, nowMs);
-        await WriteEndMarkAsync(cancellation).ConfigureAwait(false);
+        // The end offset must stay in the store. Otherwise the deletions come first, because the store may be full.
+        if (Map.Parts.Count == 0)
+        {
+            await WriteExpiryMarkAsync(cancellation).ConfigureAwait(false);
+        }
 
         while (_namesToDelete.Count > 0)
         {
             await _context.Store.DeleteAsync(_namesToDelete[0], cancellation).ConfigureAwait(false);
             _namesToDelete.RemoveAt(0);
         }
+
+        await WriteExpiryMarkAsync(cancellation).ConfigureAwait(false);
     }
 
-    /// <summary>Keeps the end offset in the store, for a partition that later loses its disks.</summary>
-    private async Task WriteEndMarkAsync(CancellationToken cancellation)
+    /// <summary>Shows a partition that later loses its disks which objects were deleted on purpose.</summary>
+    private async Task WriteExpiryMarkAsync(CancellationToken cancellation)
     {
-        if (_unwrittenEndMark is not { } mark)
+        if (_unwrittenExpiryMark is not { } mark)
         {
             return;
         }
 
         await _context.Store.PutAsync(mark.Name(_folder), new MemoryStream([0], writable: false), cancellation)
             .ConfigureAwait(false);
-        if (_writtenEndMark is { } earlier && earlier != mark && mark.Covers(earlier))
+        if (_writtenExpiryMark is { } earlier && earlier != mark && mark.Covers(earlier))
         {
             _namesToDelete.Add(earlier.Name(_folder));
         }
 
-        _writtenEndMark = mark;
-        _unwrittenEndMark = null;
+        _writtenExpiryMark = mark;
+        _unwrittenExpiryMark = null;
     }
 
     private static bool IsTooOld(TierObject tierObject, LogSettings settings, long nowMs) =>
@@ -257,10 +263,11 @@ public sealed partial class TieredPartition
                 _namesToDelete.AddRange([part.Object.IndexName(_folder), part.Object.RecordsName(_folder)]);
             }
 
-            if (Map.Parts.Count == 0)
+            // A log can tell by its own timestamps that records were too old, but not that they exceeded the size.
+            if (Map.Parts.Count == 0 || exceedsSizeLimit)
             {
                 // With the object's epoch, the mark hides no later records that reuse its offsets.
-                _unwrittenEndMark = new TierStart(part.To, part.Object.LeaderEpoch);
+                _unwrittenExpiryMark = new TierStart(part.To, part.Object.LeaderEpoch);
             }
 
             TierEvents.Expired(_context.Logger, log.TopicPartition, part.From, part.To);

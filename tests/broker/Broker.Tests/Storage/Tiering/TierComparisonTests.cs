@@ -65,6 +65,23 @@ public sealed class TierComparisonTests
     }
 
     [Fact]
+    public async Task The_store_can_replace_a_log_whose_first_records_have_exceeded_the_size_limit()
+    {
+        await CopyAsync(CreateLog(epoch: 1, batches: 5), leaderEpoch: 1);
+        var current = CreateLog(epoch: 1, batches: 6);
+        var settings = Settings with { RetentionBytes = current.BytesBetween(1, 6) };
+        current.UpdateSettings(settings);
+        var tier = await OpenAsync(current, leaderEpoch: 1);
+        await tier.ExpireAsync(current, CancellationToken.None);
+        Assert.Equal(1, tier.Map.Parts[0].From);
+
+        var oldCopy = CreateLog(epoch: 1, batches: 3);
+        oldCopy.UpdateSettings(settings);
+
+        Assert.Equal(new TierEnd(5, HoldsLog: true), await FindEndAsync(oldCopy, lastEpoch: 1));
+    }
+
+    [Fact]
     public async Task An_old_timestamp_of_the_last_record_does_not_expire_the_records_before_it()
     {
         await CopyAsync(CreateLog(epoch: 1, batches: 3, startOffset: 2), leaderEpoch: 1);
