@@ -132,7 +132,7 @@ internal static partial class ReplicationEvents
     public static partial void TopicIdRepaired(ILogger logger, string folder);
 
     [LoggerMessage(27, LogLevel.Warning,
-        "{Partition}: milena.repair.accept-loss names no offsets, so it gives up any records that no running replica has, also after later damage. Remove the setting before the next start")]
+        "{Partition}: milena.repair.accept-loss names no offsets, so it gives up any records that no running replica has, also in tiered storage and after later damage. Remove the setting before the next start")]
     public static partial void AcceptsLoss(ILogger logger, TopicPartition partition);
 
     [LoggerMessage(28, LogLevel.Warning, "{TopicPartition}: the key index cannot follow the log now: {Reason}")]

@@ -48,6 +48,13 @@ public sealed partial class TieredPartition
             start => _startMarks.Any(other => other != start && other.Covers(start)));
         _namesToDelete.AddRange(supersededMarks.Select(start => start.Name(folder)));
 
+        // Nothing is deleted during a conflict.
+        HasConflictMark = stored.Any(storedObject => storedObject.Name == ConflictMarkName);
+        if (HasConflictMark)
+        {
+            _namesToDelete.Add(ConflictMarkName);
+        }
+
         _listedObjects = [.. TierObject.In(folder, stored)];
         _map = TierMap.Of(_listedObjects, _startMarks);
         var mappedNames = _map.Parts

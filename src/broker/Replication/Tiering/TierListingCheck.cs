@@ -11,36 +11,32 @@ internal sealed class TierListingCheck(ReplicaMetadata metadata, ReplicaRepairs 
     public async Task RunAsync(Replica replica, TieredPartition tier, long localStart, CancellationToken cancellation)
     {
         await CheckFormerEndAsync(replica, tier, cancellation).ConfigureAwait(false);
-        await ReportReplacedRecordsAsync(replica, tier, cancellation).ConfigureAwait(false);
-        ReportGap(replica, tier, localStart);
-    }
-
-    /// <summary>Makes up for a comparison with the store that a takeover has left open.</summary>
-    private async Task CheckFormerEndAsync(Replica replica, TieredPartition tier, CancellationToken cancellation)
-    {
-        if (replica.Log.UncheckedEnd is not { } end)
-        {
-            return;
-        }
-
-        if (!repairs.PartitionsAcceptingAnyLoss.Contains(replica.TopicPartition))
-        {
-            var tail = metadata.DescribeTail(replica.Id, end);
-            await tier.CheckFormerTailAsync(replica.Log, tail, cancellation).ConfigureAwait(false);
-        }
-
+        await CheckLastRecordAsync(replica, tier, cancellation).ConfigureAwait(false);
         if (tier.ConflictOffset is null)
         {
             // This leader's own copies will soon pass that end.
             replica.Log.ClearUncheckedEnd();
         }
+
+        ReportGap(replica, tier, localStart);
+    }
+
+    /// <summary>Makes up for a comparison with the store that a takeover has left open.</summary>
+    private Task CheckFormerEndAsync(Replica replica, TieredPartition tier, CancellationToken cancellation)
+    {
+        if (replica.Log.UncheckedEnd is not { } end || AcceptsAnyLoss(replica))
+        {
+            return Task.CompletedTask;
+        }
+
+        return tier.CheckFormerTailAsync(replica.Log, metadata.DescribeTail(replica.Id, end), cancellation);
     }
 
     /// <summary>
-    /// Reports tiered records that the log is about to replace. That is right after an unclean election, but a leader
-    /// cannot tell it from the reuse of offsets by an earlier leader.
+    /// A log that contradicts the store replaces its records, as an unclean election requires, unless an earlier leader
+    /// has marked a conflict.
     /// </summary>
-    private async Task ReportReplacedRecordsAsync(Replica replica, TieredPartition tier, CancellationToken cancellation)
+    private async Task CheckLastRecordAsync(Replica replica, TieredPartition tier, CancellationToken cancellation)
     {
         // A conflict has its own report, and a mirror follows its source.
         if (tier.ConflictOffset is not null || metadata.IsMirrored(replica.Id))
@@ -49,11 +45,22 @@ internal sealed class TierListingCheck(ReplicaMetadata metadata, ReplicaRepairs 
         }
 
         var cut = metadata.DescribeTail(replica.Id, new EpochEnd(tier.LeaderEpoch, replica.Log.LogEndOffset)).Cut;
-        if (await tier.EndsWithOtherRecordsAsync(replica.Log, cut, cancellation).ConfigureAwait(false))
+        if (!await tier.EndsWithOtherRecordsAsync(replica.Log, cut, cancellation).ConfigureAwait(false))
+        {
+            return;
+        }
+
+        if (tier.HasConflictMark && !AcceptsAnyLoss(replica))
+        {
+            tier.AdoptConflict();
+        }
+        else
         {
             repairs.OnTieredRecordsReplaced(replica, tier.CopiedTo);
         }
     }
+
+    private bool AcceptsAnyLoss(Replica replica) => repairs.PartitionsAcceptingAnyLoss.Contains(replica.TopicPartition);
 
     private void ReportGap(Replica replica, TieredPartition tier, long localStart)
     {

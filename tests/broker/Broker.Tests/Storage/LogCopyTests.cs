@@ -74,8 +74,10 @@ public sealed class LogCopyTests : IDiskErrorSink
         Append(source, 5, 1);
         FinishCopyAndAssertEqual(source, copy);
         source.StartOverInEpoch(5, 40);
+        source.SetUncheckedEnd(new EpochEnd(4, 3));
         FinishCopyAndAssertEqual(source, copy);
         Assert.Equal(new EpochEnd(5, 40), copy.LastStartOver);
+        Assert.Equal(new EpochEnd(4, 3), copy.UncheckedEnd);
         Append(source, 6, 30);
         source.AdvanceLogStartOffset(65);
         FinishCopyAndAssertEqual(source, copy);

@@ -181,11 +181,29 @@ public sealed class TieredLossTests : IAsyncLifetime
     }
 
     [Fact]
+    public async Task A_conflict_passes_to_the_next_leader_and_ends_when_the_log_continues_after_the_store()
+    {
+        await ReuseTieredOffsetsWhileStoreFailsAsync();
+        await StartNodeAsync();
+        await Wait.UntilAsync(() => _cluster[1].Replicas.Find(Partition)?.Tier is { HasConflictMark: true });
+        await _cluster.StopAsync(1);
+        MakeLogLikeAFollowers();
+        await StartNodeAsync();
+        await WhenLossIsReportedAsync("stops copying");
+
+        await _cluster.StopAsync(1);
+        Directory.Delete(Path.Combine(Data, LogFolder), recursive: true);
+        await StartNodeAsync();
+
+        await AssertLogContinuesAtAsync(LatestEnd);
+        Assert.Empty(Directory.GetFiles(Store, "conflict", SearchOption.AllDirectories));
+    }
+
+    [Fact]
     public async Task A_leader_that_knows_nothing_of_the_reused_offsets_reports_the_tiered_records_that_it_replaces()
     {
         await ReuseTieredOffsetsWhileStoreFailsAsync();
-        // A follower has the same log without this file.
-        File.Delete(Path.Combine(Data, LogFolder, LogFiles.UncheckedEnd));
+        MakeLogLikeAFollowers();
 
         await StartNodeAsync();
 
@@ -280,6 +298,8 @@ public sealed class TieredLossTests : IAsyncLifetime
         await _cluster.StopAsync(1);
         Directory.Move(UnmountedStore, Store);
     }
+
+    private void MakeLogLikeAFollowers() => File.Delete(Path.Combine(Data, LogFolder, LogFiles.UncheckedEnd));
 
     /// <summary>The next record gets this offset, and all stay readable when it has moved to the store too.</summary>
     private async Task AssertLogContinuesAtAsync(long offset)

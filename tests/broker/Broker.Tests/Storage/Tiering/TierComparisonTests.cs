@@ -208,6 +208,16 @@ public sealed class TierComparisonTests
         Assert.Equal(differs, await EndsWithOtherRecordsAsync(log));
     }
 
+    [Theory]
+    [InlineData(3, true)]
+    [InlineData(5, false)]
+    public async Task A_log_notices_that_it_ends_below_deleted_records(int batches, bool differs)
+    {
+        await TieredPartition.WriteStartMarkAsync(CreateContext(), Topic, 0, new(5, 1), CancellationToken.None);
+
+        Assert.Equal(differs, await EndsWithOtherRecordsAsync(CreateLog(epoch: 1, batches)));
+    }
+
     [Fact]
     public async Task Records_that_a_failback_has_cut_or_a_copy_has_begun_to_replace_are_no_other_records()
     {
