@@ -21,7 +21,7 @@ internal sealed class DirectoryCheckpoints(LogEnvironment environment, string di
     private readonly Checkpoint _cleanedOffsets = new(environment, directory, OffsetCheckpoint.CleanedOffsets);
 
     /// <summary>Their entries stay as they are, because nothing else shows where their logs ended.</summary>
-    private readonly HashSet<TopicPartition> _keptPartitions = [];
+    private HashSet<TopicPartition> _keptPartitions = [];
     private volatile bool _closed;
 
     public bool IsClosed => _closed;
@@ -49,20 +49,12 @@ internal sealed class DirectoryCheckpoints(LogEnvironment environment, string di
         _recoveryPoints.Offsets.Concat(_highWatermarks.Offsets)
             .AggregateBy(entry => entry.Key, 0L, (end, entry) => Math.Max(end, entry.Value));
 
-    /// <summary>Keeps the entries of partitions without a log, until <see cref="ReleaseEntries"/>.</summary>
+    /// <summary>Keeps the entries of these partitions although they have no log, and of no others.</summary>
     public void KeepEntries(IEnumerable<TopicPartition> partitions)
     {
         lock (_writeLock)
         {
-            _keptPartitions.UnionWith(partitions);
-        }
-    }
-
-    public void ReleaseEntries()
-    {
-        lock (_writeLock)
-        {
-            _keptPartitions.Clear();
+            _keptPartitions = [.. partitions];
         }
     }
 

@@ -1,5 +1,6 @@
 using System.Collections.Immutable;
 using Milena.Model;
+using Milena.Platform;
 
 namespace Milena.Storage;
 
@@ -25,21 +26,16 @@ public sealed partial class LogDirectory
         IReadOnlyDictionary<TopicPartition, Guid> topicIds, Func<TopicPartition, LogSettings> settings) =>
         GuardDiskAccess(() =>
         {
-            foreach (var (partition, topicId) in topicIds)
-            {
-                ReplaceMissingLog(partition, topicId, settings(partition));
-            }
-
-            if (topicIds.Count > 0)
+            RunInParallel(
+                topicIds, SyncingThreads, entry => ReplaceMissingLog(entry.Key, entry.Value, settings(entry.Key)));
+            var newLogs = topicIds.Keys.Where(_logs.ContainsKey).Select(partition => _logs[partition]).ToList();
+            if (newLogs.Count > 0)
             {
                 _environment.Disk.SyncFolder(FullPath);
             }
 
-            _checkpoints.ReleaseEntries();
-            foreach (var partition in topicIds.Keys)
-            {
-                _checkpoints.LowerAfterTruncation(_logs[partition]);
-            }
+            _checkpoints.KeepEntries(topicIds.Keys.Where(partition => !_logs.ContainsKey(partition)));
+            newLogs.ForEach(_checkpoints.LowerAfterTruncation);
         });
 
     private void FindMissingLogs(FolderScan scan)
@@ -51,10 +47,36 @@ public sealed partial class LogDirectory
 
     private void ReplaceMissingLog(TopicPartition partition, Guid topicId, LogSettings settings)
     {
-        var recovery = _checkpoints.GetRecoveryState(partition, cleanShutdown: false);
-        var log = Log.Open(_folders.ChoosePath(partition), settings, _environment, recovery);
-        RegisterLog(log);
-        log.BindNewLogToTopic(topicId, _topicIds);
-        log.MarkIncomplete(MissingLogs[partition]);
+        string? folder = null;
+        Log? log = null;
+        try
+        {
+            folder = CreateFolder(partition);
+            var recovery = _checkpoints.GetRecoveryState(partition, cleanShutdown: false);
+            log = Log.Open(folder, settings, _environment, recovery);
+            RegisterLog(log);
+            log.BindNewLogToTopic(topicId, _topicIds);
+            log.MarkIncomplete(MissingLogs[partition]);
+        }
+        catch (LogIOException error) when (error.IsShortage())
+        {
+            // The other partitions must not wait. This one's replica creates the log later, and reports the shortage.
+            _logs.TryRemove(partition, out _);
+            log?.Dispose();
+            if (folder is not null)
+            {
+                GuardDiskAccess(() => _folders.Delete(partition, folder));
+            }
+        }
     }
+
+    private string CreateFolder(TopicPartition partition) => GuardDiskAccess(() =>
+    {
+        lock (_openLock)
+        {
+            var folder = _folders.ChoosePath(partition);
+            _environment.Disk.CreateFolder(folder);
+            return folder;
+        }
+    });
 }

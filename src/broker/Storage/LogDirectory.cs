@@ -31,7 +31,8 @@ public sealed partial class LogDirectory : IDisposable
     public const string CleanShutdownFile = ".kafka_cleanshutdown";
     private const string MountPointsFile = "mount-points";
 
-    private const int ClosingThreads = 16;
+    /// <summary>Syncing many files at once costs the disk little more than syncing one.</summary>
+    private const int SyncingThreads = 16;
 
     /// <summary>
     /// After a crash, the whole volume is synced at once if there are at least this many logs. Fewer logs are synced
@@ -379,8 +380,7 @@ public sealed partial class LogDirectory : IDisposable
 
         try
         {
-            // Close in parallel: syncing many files at once costs the disk little more than syncing one.
-            var options = new ParallelOptions { MaxDegreeOfParallelism = ClosingThreads };
+            var options = new ParallelOptions { MaxDegreeOfParallelism = SyncingThreads };
             Parallel.ForEach(GetLogsAndFutures(), options, CloseLogIgnoringFailure);
             FinishRemovals();
 

@@ -42,6 +42,44 @@ public sealed class MissingLogTests
     }
 
     [Fact]
+    public async Task A_lost_folder_that_a_full_disk_cannot_replace_delays_only_its_own_partition()
+    {
+        await using var cluster = await StopAndDeleteFolderAsync();
+        cluster.DiskOf(1).Fault = (operation, path) =>
+        {
+            if (operation == DiskOperation.Write && path.StartsWith(FolderOf(Single), StringComparison.Ordinal))
+            {
+                throw DiskErrors.NoSpace();
+            }
+        };
+
+        var node = cluster.StartNode(1);
+        await cluster.WaitUntilInSyncAsync(new TopicPartition(TestCluster.Topic, 0));
+        Assert.Empty(node.Host.LogDirectories.Failures);
+        cluster.DiskOf(1).Fault = null;
+
+        Assert.Equal(5, (await cluster.AppendAsync(Single, Batches.Plain())).BaseOffset);
+    }
+
+    [Fact]
+    public async Task A_folder_that_was_moved_to_another_directory_is_not_replaced()
+    {
+        await using var cluster = TestCluster.Start(directories: 2);
+        cluster.Controller.CreateTopic(Single.Topic, 1, [1]);
+        await cluster.AppendAsync(Single, Batches.Plain(5));
+        var folder = cluster.Nodes[1].Find(Single)!.Log.Folder;
+        await cluster.StopAsync(1);
+        var otherDirectory = TestNode.PathOf(folder == FolderOf(Single) ? 2 : 1);
+        cluster.DiskOf(1).MoveFolder(folder, Path.Combine(otherDirectory, Single.ToString()));
+
+        var node = cluster.StartNode(1);
+
+        Assert.Equal(5, (await cluster.AppendAsync(Single, Batches.Plain())).BaseOffset);
+        Assert.False(cluster.DiskOf(1).FolderExists(folder));
+        Assert.Empty(node.Host.Repairs.Damage);
+    }
+
+    [Fact]
     public async Task A_crash_at_any_step_of_the_start_does_not_forget_where_lost_logs_ended()
     {
         TopicPartition[] deleted = [new("first", 0), new("second", 0)];
