@@ -316,7 +316,9 @@ public sealed class LogDirectories(IThreadFactory threads) : IDiskErrorSink, IDi
         TopicPartition partition, LogDirectory directory, Log keptLog, Action<TopicPartition, string> setAside)
     {
         var duplicate = directory.Logs[partition];
-        if (!LogCopy.IsPartOf(duplicate, keptLog))
+        // The kept log may have replaced a lost folder, which an operator has now brought back.
+        var hasEarlierRecords = duplicate.LogStartOffset < Math.Min(duplicate.LogEndOffset, keptLog.FirstSegmentOffset);
+        if (hasEarlierRecords || !LogCopy.IsPartOf(duplicate, keptLog))
         {
             setAside(partition, directory.MarkStray(partition)!);
             return;

@@ -80,6 +80,29 @@ public sealed class MissingLogTests
     }
 
     [Fact]
+    public async Task A_folder_that_returns_in_another_directory_after_its_replacement_is_set_aside_with_its_records()
+    {
+        await using var cluster = TestCluster.Start(directories: 2);
+        cluster.Controller.CreateTopic(Single.Topic, 1, [1]);
+        await cluster.AppendAsync(Single, Batches.Plain(5));
+        var folder = cluster.Nodes[1].Find(Single)!.Log.Folder;
+        var (disk, rescued) = (cluster.DiskOf(1), Path.GetFullPath("/rescued"));
+        await cluster.StopAsync(1);
+        disk.MoveFolder(folder, rescued);
+        cluster.StartNode(1);
+        await cluster.AppendAsync(Single, Batches.Plain());
+        await cluster.StopAsync(1);
+        var otherDirectory = TestNode.PathOf(folder == FolderOf(Single) ? 2 : 1);
+        disk.MoveFolder(rescued, Path.Combine(otherDirectory, Single.ToString()));
+
+        cluster.StartNode(1);
+
+        var stray = Assert.Single(
+            disk.Folders(otherDirectory), path => path.EndsWith(LogFiles.StrayFolderSuffix, StringComparison.Ordinal));
+        Assert.NotEqual(0, disk.FileLength(LogFiles.Path(stray, 0, LogFiles.LogSuffix)));
+    }
+
+    [Fact]
     public async Task A_crash_at_any_step_of_the_start_does_not_forget_where_lost_logs_ended()
     {
         TopicPartition[] deleted = [new("first", 0), new("second", 0)];
