@@ -23,6 +23,7 @@ public sealed class Replica(ReplicaId id, TopicPartition topicPartition, Log log
     private bool _waitsForDiskSpace;
     private bool _followsInIsr;
     private bool _waitsForTieredStorage;
+    private int _uncleanElectionEpoch = -1;
     private bool _isActive;
     private TieredPartition? _tier;
     private KeyValuePair<int, FollowerProgress>[] _followers = [];
@@ -129,6 +130,13 @@ public sealed class Replica(ReplicaId id, TopicPartition topicPartition, Log log
     {
         get => Volatile.Read(ref _waitsForTieredStorage);
         set => Volatile.Write(ref _waitsForTieredStorage, value);
+    }
+
+    /// <summary>The last epoch in which this replica won an unclean election as a running follower; or -1.</summary>
+    internal int UncleanElectionEpoch
+    {
+        get => Volatile.Read(ref _uncleanElectionEpoch);
+        set => Volatile.Write(ref _uncleanElectionEpoch, value);
     }
 
     /// <summary>

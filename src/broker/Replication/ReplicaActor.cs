@@ -316,9 +316,22 @@ public sealed partial class ReplicaActor : UntypedPersistentActor, IWithTimers
         _repairs.StepDownIfDamaged();
     }
 
+    /// <summary>The metadata shows an unclean election only until the leader's first change of the ISR.</summary>
+    private void RememberUncleanElection(PartitionRegistration registration)
+    {
+        // The return of the last leader after a crash looks the same, but nobody has chosen to give up records then.
+        var isIntactFollower =
+            _role.State == ReplicaState.Follower && !_repairs.IsInIsrButMayBeIncomplete(registration);
+        if (isIntactFollower && registration.LeaderRecoveryState > 0)
+        {
+            _replica.UncleanElectionEpoch = registration.LeaderEpoch;
+        }
+    }
+
     private void LeadWhenReady(Assign assign)
     {
         var registration = assign.Registration;
+        RememberUncleanElection(registration);
         if (!_role.IsLeader && IsNewInUnknownDirectory(registration))
         {
             _role.BecomePendingLeader(registration.LeaderEpoch);

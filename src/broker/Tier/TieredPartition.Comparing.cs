@@ -13,11 +13,6 @@ public sealed partial class TieredPartition
     /// <remarks>An old copy of a disk uses offsets a second time, and one of the metadata also leader epochs.</remarks>
     public long? ConflictOffset { get; private set; }
 
-    /// <summary>Whether a leader has marked a conflict in the store. It may have been resolved since.</summary>
-    public bool HasConflictMark { get; private set; }
-
-    private string ConflictMarkName => _folder + "conflict";
-
     /// <summary>
     /// Finds the offset after the last record with which the store continues a log, or else after the last deleted one.
     /// It is 0 if there is neither.
@@ -50,37 +45,6 @@ public sealed partial class TieredPartition
             _copiedTo = Math.Min(_copiedTo, tail.EndOffset);
             ConflictOffset = _copiedTo;
         }
-    }
-
-    /// <summary>Continues the conflict that an earlier leader has marked.</summary>
-    /// <remarks>Call it before this object is used.</remarks>
-    public void AdoptConflict() => ConflictOffset = _copiedTo;
-
-    /// <summary>Tells later leaders of the conflict. Their logs alone would look like an unclean election's.</summary>
-    public async Task WriteConflictMarkAsync(CancellationToken cancellation)
-    {
-        if (HasConflictMark)
-        {
-            return;
-        }
-
-        await _context.Store.PutAsync(ConflictMarkName, new MemoryStream([0], writable: false), cancellation)
-            .ConfigureAwait(false);
-        HasConflictMark = true;
-    }
-
-    /// <summary>Whether the store's last record is not the log's, and no copy has begun to replace it.</summary>
-    /// <param name="cut">What a failback has removed; null if none has.</param>
-    public async Task<bool> EndsWithOtherRecordsAsync(Log log, EpochEnd? cut, CancellationToken cancellation)
-    {
-        var endOffset = FindEndOffset(new LogTail(log.LogEndOffset, LastEpoch: int.MinValue, cut));
-        if (endOffset <= CopiedTo)
-        {
-            return false;
-        }
-
-        return endOffset > log.LogEndOffset
-            || await HasOtherBatchAsync(log, endOffset - 1, cancellation).ConfigureAwait(false);
     }
 
     /// <summary>The missing offsets that cut off older, unexpired records; null if there are none.</summary>
@@ -256,7 +220,13 @@ public sealed partial class TieredPartition
         }
 
         var stored = await ReadStoredHeaderAsync(offset, cancellation).ConfigureAwait(false);
-        return stored is { } other && IsOriginal(other, offset) && !IsSameBatch(local, other);
+        if (stored is not { } other || other.BaseOffset > offset)
+        {
+            return false;
+        }
+
+        // A changed batch keeps its leader epoch.
+        return IsOriginal(other, offset) ? !IsSameBatch(local, other) : other.LeaderEpoch != local.LeaderEpoch;
     }
 
     /// <summary>Whether a batch holds the offset, and no repair or earlier compaction has changed it.</summary>

@@ -48,12 +48,8 @@ public sealed partial class TieredPartition
             start => _startMarks.Any(other => other != start && other.Covers(start)));
         _namesToDelete.AddRange(supersededMarks.Select(start => start.Name(folder)));
 
-        // Nothing is deleted during a conflict.
-        HasConflictMark = stored.Any(storedObject => storedObject.Name == ConflictMarkName);
-        if (HasConflictMark)
-        {
-            _namesToDelete.Add(ConflictMarkName);
-        }
+        // These marks are deleted unless the log still differs from the store.
+        _namesToDelete.AddRange(stored.Select(storedObject => storedObject.Name).Where(IsGiveUpMark));
 
         _listedObjects = [.. TierObject.In(folder, stored)];
         _map = TierMap.Of(_listedObjects, _startMarks);
@@ -217,6 +213,7 @@ public sealed partial class TieredPartition
         }
 
         await WriteExpiryMarkAsync(cancellation).ConfigureAwait(false);
+        await WriteGiveUpMarkAsync(cancellation).ConfigureAwait(false);
     }
 
     /// <summary>Shows a partition that later loses its disks which objects were deleted on purpose.</summary>

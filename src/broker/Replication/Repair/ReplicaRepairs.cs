@@ -28,6 +28,9 @@ public sealed record ReplicaDamage(TopicPartition Partition, DamagedRange Range,
 
     /// <summary>The replica had the records, and has cut them to follow a leader that lacks them.</summary>
     public bool IsCutByFollower { get; init; }
+
+    /// <summary>The log and tiered storage differ, and the broker keeps both.</summary>
+    public bool ConflictsWithTier { get; init; }
 }
 
 /// <summary>
@@ -44,6 +47,7 @@ public sealed class ReplicaRepairs : IDisposable
         LostMarker,
         CutByFollower,
         TierGap,
+        TierConflict,
     }
 
     private sealed record Loss(ReplicaId Id, DamagedRange Range, DamageKind Kind, LostMarker? Marker = null);
@@ -104,6 +108,7 @@ public sealed class ReplicaRepairs : IDisposable
                     {
                         LacksMarker = kind == DamageKind.LostMarker,
                         IsCutByFollower = kind == DamageKind.CutByFollower,
+                        ConflictsWithTier = kind == DamageKind.TierConflict,
                     };
                 }
             }
@@ -188,18 +193,16 @@ public sealed class ReplicaRepairs : IDisposable
 
     internal void OnTierConflict(Replica replica, long offset)
     {
-        const string reason =
-            "tiered storage has records that this disk lacks, as after a start from an old copy. The broker "
-            + "stops copying the partition; see 'Resolve a conflict' on the manual's page on tiered storage";
-        ReportTierDifference(replica, offset, reason);
+        const string reason = "tiered storage has records that this disk lacks, as after a start from an old copy. "
+            + "The broker keeps both, and stops copying the partition";
+        ReportTierDifference(replica, offset, reason, DamageKind.TierConflict);
     }
 
     internal void OnTieredRecordsReplaced(Replica replica, long offset)
     {
-        const string reason =
-            "tiered storage has records that this log lacks, as after an unclean election or a start from an old copy. "
-            + "The log's next segment replaces them; see 'Resolve a conflict' on the manual's page on tiered storage";
-        ReportTierDifference(replica, offset, reason);
+        const string reason = "tiered storage has other records than this log, though the first ones may be the same. "
+            + "An unclean election or a setting has given them up, so the log replaces them";
+        ReportTierDifference(replica, offset, reason, DamageKind.LostRecords);
     }
 
     /// <summary>Reports committed records that a follower has cut, as an empty range at the first of them.</summary>
@@ -258,9 +261,9 @@ public sealed class ReplicaRepairs : IDisposable
         return new DamagedRange(end, expectedEnd, reason);
     }
 
-    private void ReportTierDifference(Replica replica, long offset, string reason)
+    private void ReportTierDifference(Replica replica, long offset, string reason, DamageKind kind)
     {
-        if (TryAddLossAt(replica, offset, reason, DamageKind.LostRecords))
+        if (TryAddLossAt(replica, offset, reason, kind))
         {
             ReplicationEvents.DiffersFromTier(_logger, replica.TopicPartition, offset, reason);
         }

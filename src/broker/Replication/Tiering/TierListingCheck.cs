@@ -33,8 +33,7 @@ internal sealed class TierListingCheck(ReplicaMetadata metadata, ReplicaRepairs 
     }
 
     /// <summary>
-    /// A log that contradicts the store replaces its records, as an unclean election requires, unless an earlier leader
-    /// has marked a conflict.
+    /// The store has only committed records. So a log that contradicts it replaces them only if their loss was chosen.
     /// </summary>
     private async Task CheckLastRecordAsync(Replica replica, TieredPartition tier, CancellationToken cancellation)
     {
@@ -45,20 +44,27 @@ internal sealed class TierListingCheck(ReplicaMetadata metadata, ReplicaRepairs 
         }
 
         var cut = metadata.DescribeTail(replica.Id, new EpochEnd(tier.LeaderEpoch, replica.Log.LogEndOffset)).Cut;
-        if (!await tier.EndsWithOtherRecordsAsync(replica.Log, cut, cancellation).ConfigureAwait(false))
+        var otherEnd = await tier.FindEndOfOtherRecordsAsync(replica.Log, cut, cancellation).ConfigureAwait(false);
+        if (otherEnd is not { } endOffset)
         {
             return;
         }
 
-        if (tier.HasConflictMark && !AcceptsAnyLoss(replica))
+        if (tier.AreOtherRecordsGivenUp(endOffset) || MayGiveUpRecords(replica, tier.LeaderEpoch))
         {
-            tier.AdoptConflict();
+            tier.GiveUpOtherRecords(endOffset);
+            repairs.OnTieredRecordsReplaced(replica, tier.CopiedTo);
         }
         else
         {
-            repairs.OnTieredRecordsReplaced(replica, tier.CopiedTo);
+            tier.KeepOtherRecords();
         }
     }
+
+    private bool MayGiveUpRecords(Replica replica, int leaderEpoch) =>
+        replica.UncleanElectionEpoch == leaderEpoch
+        || metadata.AllowsUncleanElection(replica.TopicPartition.Topic)
+        || AcceptsAnyLoss(replica);
 
     private bool AcceptsAnyLoss(Replica replica) => repairs.PartitionsAcceptingAnyLoss.Contains(replica.TopicPartition);
 

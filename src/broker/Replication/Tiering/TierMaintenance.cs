@@ -377,7 +377,6 @@ public sealed class TierMaintenance : IDisposable
             if (tier.ConflictOffset is { } conflictOffset && _contact.IsRecent)
             {
                 _repairs.OnTierConflict(replica, conflictOffset);
-                await tier.WriteConflictMarkAsync(cancellation).ConfigureAwait(false);
             }
 
             // The quota applies to whole segments, as in Kafka: a segment that exceeds it delays the next one.

@@ -82,6 +82,7 @@ internal sealed class NodeReporter(
         {
             LacksMarker = damage.LacksMarker,
             IsCutByFollower = damage.IsCutByFollower,
+            ConflictsWithTier = damage.ConflictsWithTier,
         };
     }
 

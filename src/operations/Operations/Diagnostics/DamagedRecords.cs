@@ -51,6 +51,12 @@ internal sealed class DamagedRecords : ICheck
                 + $"that the partition has lost: {damage.Reason}.";
         }
 
+        if (damage.ConflictsWithTier)
+        {
+            return $"Broker {brokerId} has a conflict in {damage.Partition} at or after offset {damage.From}: "
+                + $"{damage.Reason}.";
+        }
+
         if (IsLostTail(damage))
         {
             return $"Broker {brokerId} has lost any records that {damage.Partition} had "
@@ -93,6 +99,9 @@ internal sealed class DamagedRecords : ICheck
                 "The partition has continued without these records, and may have reused their offsets long ago. "
                 + "Leave the groups' offsets as they are: a reset would repeat all newer records. Write those lost "
                 + "records again that no newer ones have replaced. This alert ends when the broker restarts.",
+            { ConflictsWithTier: true } =>
+                "Consumers get the disk's records, and the disk fills. Choose which records to keep: see "
+                + "'Resolve a conflict' on the manual's page on tiered storage.",
             _ when IsLostTail(damage) =>
                 $"New records reuse these offsets, so reset the groups that had read further to offset {damage.From}, "
                 + "and write the lost records again. This alert ends when the broker restarts.",
@@ -106,8 +115,8 @@ internal sealed class DamagedRecords : ICheck
                 $"Another replica is damaged there too. If none is intact, consumers stop at offset {damage.From}. {putBack}, or {acceptLoss}.",
             _ => $"There is no other replica, and consumers stop at offset {damage.From}. {putBack}, or {acceptLoss}.",
         };
-        // A follower cuts records because of a loss on another broker.
-        var diskAdvice = damage.IsCutByFollower ? "" : " Check the disk.";
+        // These two follow from a loss that may have been on another broker.
+        var diskAdvice = damage.IsCutByFollower || damage.ConflictsWithTier ? "" : " Check the disk.";
         return $"{remedy}{DescribeEffectOnTopic(ParsePartition(damage).Topic)}{diskAdvice}";
     }
 

@@ -37,6 +37,9 @@ public sealed record DamageFacts(
 
     /// <summary>The replica had the records, and has cut them to follow a leader that lacks them.</summary>
     public bool IsCutByFollower { get; init; }
+
+    /// <summary>The log and tiered storage differ, and the broker keeps both.</summary>
+    public bool ConflictsWithTier { get; init; }
 }
 
 /// <summary>A share group's dead letter that its topic does not take.</summary>

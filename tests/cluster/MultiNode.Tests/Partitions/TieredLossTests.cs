@@ -131,11 +131,11 @@ public sealed class TieredLossTests : IAsyncLifetime
         Assert.Equal(EarlyEnd, Wire.Append(batch));
 
         Directory.Move(UnmountedStore, Store);
-        await WhenLossIsReportedAsync("Resolve a conflict");
+        await WhenLossIsReportedAsync("stops copying");
         await _cluster.StopAsync(1);
         await StartNodeAsync();
 
-        await WhenLossIsReportedAsync("Resolve a conflict");
+        await WhenLossIsReportedAsync("stops copying");
         Assert.Equal(RecordBatchHeader.ComputeCrc(batch), RecordBatchHeader.ComputeCrc(Wire.Read(EarlyEnd).Single()));
 
         // The manual's remedy.
@@ -155,7 +155,7 @@ public sealed class TieredLossTests : IAsyncLifetime
 
         Directory.Move(UnmountedStore, Store);
 
-        await WhenLossIsReportedAsync("Resolve a conflict");
+        await WhenLossIsReportedAsync("stops copying");
         Assert.InRange(Assert.Single(_cluster[1].Replicas.Repairs.Damage).Range.From, 0, EarlyEnd);
     }
 
@@ -181,13 +181,11 @@ public sealed class TieredLossTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task A_conflict_passes_to_the_next_leader_and_ends_when_the_log_continues_after_the_store()
+    public async Task A_leader_that_knows_nothing_of_the_reused_offsets_keeps_the_tiered_records()
     {
         await ReuseTieredOffsetsWhileStoreFailsAsync();
-        await StartNodeAsync();
-        await Wait.UntilAsync(() => _cluster[1].Replicas.Find(Partition)?.Tier is { HasConflictMark: true });
-        await _cluster.StopAsync(1);
-        MakeLogLikeAFollowers();
+        // A follower has the same log without this file.
+        File.Delete(Path.Combine(Data, LogFolder, LogFiles.UncheckedEnd));
         await StartNodeAsync();
         await WhenLossIsReportedAsync("stops copying");
 
@@ -196,18 +194,18 @@ public sealed class TieredLossTests : IAsyncLifetime
         await StartNodeAsync();
 
         await AssertLogContinuesAtAsync(LatestEnd);
-        Assert.Empty(Directory.GetFiles(Store, "conflict", SearchOption.AllDirectories));
     }
 
     [Fact]
-    public async Task A_leader_that_knows_nothing_of_the_reused_offsets_reports_the_tiered_records_that_it_replaces()
+    public async Task A_topic_that_allows_unclean_elections_replaces_the_tiered_records_with_an_alert()
     {
-        await ReuseTieredOffsetsWhileStoreFailsAsync();
-        MakeLogLikeAFollowers();
+        string[] unclean = ["--set", "unclean.leader.election.enable=true"];
+        await ReuseTieredOffsetsWhileStoreFailsAsync(unclean);
 
-        await StartNodeAsync();
+        await StartNodeAsync(unclean);
 
         await WhenLossIsReportedAsync("replaces them");
+        await MoveAllRecordsToStoreAsync();
     }
 
     [Fact]
@@ -289,17 +287,15 @@ public sealed class TieredLossTests : IAsyncLifetime
     }
 
     /// <summary>Leaves the node stopped, with a log that has passed the store's end, and the store working.</summary>
-    private async Task ReuseTieredOffsetsWhileStoreFailsAsync()
+    private async Task ReuseTieredOffsetsWhileStoreFailsAsync(params string[] settings)
     {
         ReplaceFiles(Copy.Early, Copy.Early);
         Directory.Move(Store, UnmountedStore);
-        await StartNodeAsync();
+        await StartNodeAsync(settings);
         Assert.Equal(EarlyEnd, Wire.Append(Batches.Plain(records: LatestEnd - EarlyEnd)));
         await _cluster.StopAsync(1);
         Directory.Move(UnmountedStore, Store);
     }
-
-    private void MakeLogLikeAFollowers() => File.Delete(Path.Combine(Data, LogFolder, LogFiles.UncheckedEnd));
 
     /// <summary>The next record gets this offset, and all stay readable when it has moved to the store too.</summary>
     private async Task AssertLogContinuesAtAsync(long offset)

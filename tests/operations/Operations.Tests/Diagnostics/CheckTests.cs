@@ -363,6 +363,23 @@ public sealed class CheckTests
     }
 
     [Fact]
+    public void A_conflict_with_tiered_storage_reports_no_loss_and_names_its_runbook()
+    {
+        var damage = new DamageFacts("orders-0", 5, 5, "they differ", IsLost: true, HasOtherReplicas: true)
+        {
+            ConflictsWithTier = true,
+        };
+        var facts = Brokers(BrokerWithDirectories(new("/a")) with { Report = new NodeReport { Damage = [damage] } });
+
+        var finding = Assert.Single(new DamagedRecords().Check(facts));
+
+        Assert.Equal(Danger.Serious, finding.Danger);
+        Assert.Contains("has a conflict in orders-0 at or after offset 5", finding.Problem);
+        Assert.Contains("Resolve a conflict", finding.Remedy);
+        Assert.DoesNotContain("reset the groups", finding.Remedy);
+    }
+
+    [Fact]
     public void The_remedy_for_records_that_a_follower_has_cut_resets_no_groups()
     {
         var damage = new DamageFacts("orders-0", 5, 5, "it cut them", IsLost: true, HasOtherReplicas: true)

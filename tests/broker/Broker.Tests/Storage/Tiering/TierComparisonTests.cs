@@ -219,6 +219,36 @@ public sealed class TierComparisonTests
     }
 
     [Fact]
+    public async Task A_log_notices_other_records_although_the_store_ends_with_skipped_offsets()
+    {
+        var former = CreateLog(epoch: 1, batches: 3);
+        former.SkipTo(5, leaderEpoch: 2);
+        await CopyAsync(former, leaderEpoch: 2);
+
+        Assert.True(await EndsWithOtherRecordsAsync(CreateLog(epoch: 3, batches: 7, valueBytes: 77)));
+    }
+
+    [Fact]
+    public async Task Later_leaders_learn_that_records_were_given_up_until_a_copy_replaces_them()
+    {
+        await CopyAsync(CreateLog(epoch: 1, batches: 5), leaderEpoch: 1);
+        var log = CreateLog(epoch: 2, batches: 3, valueBytes: 77);
+        for (var leaderEpoch = 2; leaderEpoch <= 4; leaderEpoch++)
+        {
+            var tier = await OpenAsync(log, leaderEpoch);
+            Assert.Equal(leaderEpoch > 2, tier.AreOtherRecordsGivenUp(5));
+            Assert.False(tier.AreOtherRecordsGivenUp(6));
+            tier.GiveUpOtherRecords(5);
+            await tier.ExpireAsync(log, CancellationToken.None);
+        }
+
+        await CopyAsync(log, leaderEpoch: 4);
+        await (await OpenAsync(log, leaderEpoch: 5)).ExpireAsync(log, CancellationToken.None);
+
+        Assert.False((await OpenAsync(log, leaderEpoch: 6)).AreOtherRecordsGivenUp(5));
+    }
+
+    [Fact]
     public async Task Records_that_a_failback_has_cut_or_a_copy_has_begun_to_replace_are_no_other_records()
     {
         await CopyAsync(CreateLog(epoch: 1, batches: 5), leaderEpoch: 1);
@@ -291,7 +321,7 @@ public sealed class TierComparisonTests
     private async Task<bool> EndsWithOtherRecordsAsync(Log log, EpochEnd? cut = null)
     {
         var tier = await OpenAsync(log, leaderEpoch: 9);
-        return await tier.EndsWithOtherRecordsAsync(log, cut, CancellationToken.None);
+        return await tier.FindEndOfOtherRecordsAsync(log, cut, CancellationToken.None) is not null;
     }
 
     private Task<TieredPartition> OpenAsync(Log log, int leaderEpoch) =>
