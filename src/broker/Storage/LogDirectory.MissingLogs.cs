@@ -29,14 +29,28 @@ public sealed partial class LogDirectory
             RunInParallel(
                 topicIds, SyncingThreads, entry => ReplaceMissingLog(entry.Key, entry.Value, settings(entry.Key)));
             var newLogs = topicIds.Keys.Where(_logs.ContainsKey).Select(partition => _logs[partition]).ToList();
-            if (newLogs.Count > 0)
+            try
             {
-                _environment.Disk.SyncFolder(FullPath);
+                GuardDiskAccess(() => LowerCheckpointsOfNewLogs(newLogs, topicIds.Keys));
             }
-
-            _checkpoints.KeepEntries(topicIds.Keys.Where(partition => !_logs.ContainsKey(partition)));
-            newLogs.ForEach(_checkpoints.LowerAfterTruncation);
+            catch (LogIOException error) when (error.IsShortage())
+            {
+                // The other partitions must not wait. These replicas create their logs later, and report the shortage.
+                _checkpoints.KeepEntries(topicIds.Keys);
+                newLogs.ForEach(log => DeleteLog(log.TopicPartition));
+            }
         });
+
+    private void LowerCheckpointsOfNewLogs(List<Log> newLogs, IEnumerable<TopicPartition> lostPartitions)
+    {
+        if (newLogs.Count > 0)
+        {
+            _environment.Disk.SyncFolder(FullPath);
+        }
+
+        _checkpoints.KeepEntries(lostPartitions.Where(partition => !_logs.ContainsKey(partition)));
+        newLogs.ForEach(_checkpoints.LowerAfterTruncation);
+    }
 
     private void FindMissingLogs(FolderScan scan)
     {

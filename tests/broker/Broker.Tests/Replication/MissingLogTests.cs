@@ -41,13 +41,16 @@ public sealed class MissingLogTests
         Assert.Equal(0, first.BaseOffset);
     }
 
-    [Fact]
-    public async Task A_lost_folder_that_a_full_disk_cannot_replace_delays_only_its_own_partition()
+    [Theory]
+    [InlineData("single-0")]
+    [InlineData(OffsetCheckpoint.RecoveryPoints)]
+    [InlineData(OffsetCheckpoint.HighWatermarks)]
+    public async Task A_lost_folder_that_a_full_disk_cannot_replace_delays_only_its_own_partition(string unwritable)
     {
         await using var cluster = await StopAndDeleteFolderAsync();
         cluster.DiskOf(1).Fault = (operation, path) =>
         {
-            if (operation == DiskOperation.Write && path.StartsWith(FolderOf(Single), StringComparison.Ordinal))
+            if (operation == DiskOperation.Write && path.Contains(unwritable, StringComparison.Ordinal))
             {
                 throw DiskErrors.NoSpace();
             }
