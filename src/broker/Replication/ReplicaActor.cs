@@ -311,6 +311,7 @@ public sealed partial class ReplicaActor : UntypedPersistentActor, IWithTimers
         {
             // That leader compares the partition with tiered storage now.
             _role.RunDiskOperation("the log cannot follow its leader", _replica.Log.ClearUncheckedEnd);
+            _host.Repairs.WithdrawTierConflicts(_replica);
         }
 
         _repairs.StepDownIfDamaged();

@@ -3,58 +3,93 @@ using Milena.Storage;
 
 namespace Milena.Tier;
 
+/// <summary>How the store's last records relate to a leader's log.</summary>
+public enum TierTail
+{
+    /// <summary>The log has them, or nothing shows that it has others.</summary>
+    Same,
+
+    /// <summary>A failback has cut them, or the log's copies have begun to replace them.</summary>
+    Obsolete,
+
+    /// <summary>The log lacks them, or has other records at their offsets.</summary>
+    Different,
+}
+
 // What happens to the store's last records if the log lacks them: they are a conflict, or they are given up.
 public sealed partial class TieredPartition
 {
     private const string GiveUpSuffix = ".given-up";
 
-    private string? _unwrittenGiveUpMark;
+    /// <summary>The offsets at which the store ended when a leader gave up its last records.</summary>
+    private readonly List<long> _givenUpEnds;
+    private bool _isGiveUpMarkUnwritten;
 
-    /// <summary>The store's end, if its last record is not the log's and no copy has begun to replace it.</summary>
+    /// <summary>Whether an earlier leader has given up the store's last records.</summary>
+    public bool IsTailGivenUp => _givenUpEnds.Contains(ListedEndOffset);
+
+    /// <summary>The end of all listed records, including obsolete and deleted ones.</summary>
+    private long ListedEndOffset { get; }
+
     /// <param name="cut">What a failback has removed; null if none has.</param>
-    public async Task<long?> FindEndOfOtherRecordsAsync(Log log, EpochEnd? cut, CancellationToken cancellation)
+    public async Task<TierTail> CompareTailAsync(Log log, EpochEnd? cut, CancellationToken cancellation)
     {
         var endOffset = FindEndOffset(new LogTail(log.LogEndOffset, LastEpoch: int.MinValue, cut));
-        if (endOffset <= CopiedTo)
+        var isCopied = endOffset <= CopiedTo;
+        if (!isCopied && await LacksStoredRecordAsync(log, endOffset - 1, cancellation).ConfigureAwait(false))
         {
-            return null;
+            return TierTail.Different;
         }
 
-        var differs = endOffset > log.LogEndOffset
-            || await HasOtherBatchAsync(log, endOffset - 1, cancellation).ConfigureAwait(false);
-        return differs ? endOffset : null;
+        return ListedEndOffset > Math.Max(endOffset, CopiedTo) ? TierTail.Obsolete : TierTail.Same;
     }
 
-    /// <summary>Whether a leader has given up the other records that end at this offset.</summary>
+    /// <summary>Lets the log replace the store's last records.</summary>
     /// <remarks>Call it before this object is used.</remarks>
-    public bool AreOtherRecordsGivenUp(long endOffset) => _namesToDelete.Contains(FormatGiveUpMark(endOffset));
-
-    /// <summary>Lets the log replace the other records, and leaves a mark that lets later leaders do so too.</summary>
-    /// <remarks>Call it before this object is used.</remarks>
-    public void GiveUpOtherRecords(long endOffset)
-    {
-        var mark = FormatGiveUpMark(endOffset);
-        var isStored = _namesToDelete.Remove(mark);
-        _unwrittenGiveUpMark = isStored ? null : mark;
-    }
+    public void GiveUpTail() => _isGiveUpMarkUnwritten = !IsTailGivenUp;
 
     /// <summary>Sets <see cref="ConflictOffset"/>.</summary>
     /// <remarks>Call it before this object is used.</remarks>
-    public void KeepOtherRecords() => ConflictOffset = _copiedTo;
+    public void KeepTail() => ConflictOffset = _copiedTo;
 
-    private static bool IsGiveUpMark(string name) => name.EndsWith(GiveUpSuffix, StringComparison.Ordinal);
-
-    private string FormatGiveUpMark(long endOffset) =>
-        string.Create(CultureInfo.InvariantCulture, $"{_folder}{endOffset:D20}{GiveUpSuffix}");
-
-    private async Task WriteGiveUpMarkAsync(CancellationToken cancellation)
+    /// <summary>Tells later leaders if this one has given up the store's last records.</summary>
+    public async Task WriteGiveUpMarkAsync(CancellationToken cancellation)
     {
-        if (_unwrittenGiveUpMark is not { } mark)
+        if (!_isGiveUpMarkUnwritten)
         {
             return;
         }
 
-        await _context.Store.PutAsync(mark, new MemoryStream([0], writable: false), cancellation).ConfigureAwait(false);
-        _unwrittenGiveUpMark = null;
+        var name = FormatGiveUpMark(ListedEndOffset);
+        await _context.Store.PutAsync(name, new MemoryStream([0], writable: false), cancellation).ConfigureAwait(false);
+        _givenUpEnds.Add(ListedEndOffset);
+        _isGiveUpMarkUnwritten = false;
+    }
+
+    private async Task<bool> LacksStoredRecordAsync(Log log, long offset, CancellationToken cancellation) =>
+        offset >= log.LogEndOffset || await HasOtherBatchAsync(log, offset, cancellation).ConfigureAwait(false);
+
+    /// <summary>Until the copies have passed them, given-up records can become the store's last ones again.</summary>
+    private void ExpireGiveUpMarks()
+    {
+        _namesToDelete.AddRange(_givenUpEnds.Where(IsPassed).Select(FormatGiveUpMark));
+        _givenUpEnds.RemoveAll(IsPassed);
+
+        bool IsPassed(long endOffset) => endOffset <= CopiedTo;
+    }
+
+    private string FormatGiveUpMark(long endOffset) =>
+        string.Create(CultureInfo.InvariantCulture, $"{_folder}{endOffset:D20}{GiveUpSuffix}");
+
+    private static IEnumerable<long> FindGivenUpEnds(string folder, IReadOnlyList<StoredObject> stored)
+    {
+        foreach (var mark in stored.Where(mark => mark.Name.EndsWith(GiveUpSuffix, StringComparison.Ordinal)))
+        {
+            var offsetText = mark.Name[folder.Length..^GiveUpSuffix.Length];
+            if (long.TryParse(offsetText, NumberStyles.None, CultureInfo.InvariantCulture, out var endOffset))
+            {
+                yield return endOffset;
+            }
+        }
     }
 }

@@ -48,11 +48,14 @@ public sealed partial class TieredPartition
             start => _startMarks.Any(other => other != start && other.Covers(start)));
         _namesToDelete.AddRange(supersededMarks.Select(start => start.Name(folder)));
 
-        // These marks are deleted unless the log still differs from the store.
-        _namesToDelete.AddRange(stored.Select(storedObject => storedObject.Name).Where(IsGiveUpMark));
+        _givenUpEnds = [.. FindGivenUpEnds(folder, stored)];
 
         _listedObjects = [.. TierObject.In(folder, stored)];
         _map = TierMap.Of(_listedObjects, _startMarks);
+        ListedEndOffset = _map.Parts.Select(part => part.To)
+            .Concat(_startMarks.Select(start => start.Offset))
+            .DefaultIfEmpty()
+            .Max();
         var mappedNames = _map.Parts
             .SelectMany(part => new[] { part.Object.RecordsName(folder), part.Object.IndexName(folder) })
             .ToHashSet();
@@ -200,6 +203,7 @@ public sealed partial class TieredPartition
         var nowMs = _context.Time.GetUtcNow().ToUnixTimeMilliseconds();
         ExpireMappedObjects(log, settings, nowMs);
         ExpireUnmappedObjects(log, settings, nowMs);
+        ExpireGiveUpMarks();
         // The end offset must stay in the store. Otherwise the deletions come first, because the store may be full.
         if (Map.Parts.Count == 0)
         {
@@ -213,7 +217,6 @@ public sealed partial class TieredPartition
         }
 
         await WriteExpiryMarkAsync(cancellation).ConfigureAwait(false);
-        await WriteGiveUpMarkAsync(cancellation).ConfigureAwait(false);
     }
 
     /// <summary>Shows a partition that later loses its disks which objects were deleted on purpose.</summary>

@@ -188,8 +188,9 @@ public sealed class ReplicaRepairs : IDisposable
         }
     }
 
-    internal void WithdrawTierGaps(Replica replica) => ImmutableInterlocked.Update(
-        ref _losses, losses => losses.RemoveAll(loss => loss.Id == replica.Id && loss.Kind == DamageKind.TierGap));
+    internal void WithdrawTierGaps(Replica replica) => WithdrawLosses(replica, DamageKind.TierGap);
+
+    internal void WithdrawTierConflicts(Replica replica) => WithdrawLosses(replica, DamageKind.TierConflict);
 
     internal void OnTierConflict(Replica replica, long offset)
     {
@@ -281,6 +282,9 @@ public sealed class ReplicaRepairs : IDisposable
         AddLoss(loss);
         return true;
     }
+
+    private void WithdrawLosses(Replica replica, DamageKind kind) => ImmutableInterlocked.Update(
+        ref _losses, losses => losses.RemoveAll(loss => loss.Id == replica.Id && loss.Kind == kind));
 
     private void AddLoss(Loss loss) => ImmutableInterlocked.Update(ref _losses, losses => losses.Add(loss));
 

@@ -16,6 +16,7 @@ internal sealed class TierListingCheck(ReplicaMetadata metadata, ReplicaRepairs 
         {
             // This leader's own copies will soon pass that end.
             replica.Log.ClearUncheckedEnd();
+            repairs.WithdrawTierConflicts(replica);
         }
 
         ReportGap(replica, tier, localStart);
@@ -37,27 +38,31 @@ internal sealed class TierListingCheck(ReplicaMetadata metadata, ReplicaRepairs 
     /// </summary>
     private async Task CheckLastRecordAsync(Replica replica, TieredPartition tier, CancellationToken cancellation)
     {
-        // A conflict has its own report, and a mirror follows its source.
-        if (tier.ConflictOffset is not null || metadata.IsMirrored(replica.Id))
+        if (tier.ConflictOffset is not null)
         {
             return;
         }
 
         var cut = metadata.DescribeTail(replica.Id, new EpochEnd(tier.LeaderEpoch, replica.Log.LogEndOffset)).Cut;
-        var otherEnd = await tier.FindEndOfOtherRecordsAsync(replica.Log, cut, cancellation).ConfigureAwait(false);
-        if (otherEnd is not { } endOffset)
+        var tail = await tier.CompareTailAsync(replica.Log, cut, cancellation).ConfigureAwait(false);
+        if (tail == TierTail.Same)
         {
             return;
         }
 
-        if (tier.AreOtherRecordsGivenUp(endOffset) || MayGiveUpRecords(replica, tier.LeaderEpoch))
+        // A mirror follows its source, so it loses nothing.
+        if (tail == TierTail.Obsolete || metadata.IsMirrored(replica.Id))
         {
-            tier.GiveUpOtherRecords(endOffset);
+            tier.GiveUpTail();
+        }
+        else if (tier.IsTailGivenUp || MayGiveUpRecords(replica, tier.LeaderEpoch))
+        {
+            tier.GiveUpTail();
             repairs.OnTieredRecordsReplaced(replica, tier.CopiedTo);
         }
         else
         {
-            tier.KeepOtherRecords();
+            tier.KeepTail();
         }
     }
 

@@ -379,6 +379,8 @@ public sealed class TierMaintenance : IDisposable
                 _repairs.OnTierConflict(replica, conflictOffset);
             }
 
+            await tier.WriteGiveUpMarkAsync(cancellation).ConfigureAwait(false);
+
             // The quota applies to whole segments, as in Kafka: a segment that exceeds it delays the next one.
             var copied = false;
             try

@@ -229,35 +229,37 @@ public sealed class TierComparisonTests
     }
 
     [Fact]
-    public async Task Later_leaders_learn_that_records_were_given_up_until_a_copy_replaces_them()
+    public async Task Later_leaders_learn_that_records_were_given_up_until_the_copies_pass_them()
     {
         await CopyAsync(CreateLog(epoch: 1, batches: 5), leaderEpoch: 1);
         var log = CreateLog(epoch: 2, batches: 3, valueBytes: 77);
-        for (var leaderEpoch = 2; leaderEpoch <= 4; leaderEpoch++)
-        {
-            var tier = await OpenAsync(log, leaderEpoch);
-            Assert.Equal(leaderEpoch > 2, tier.AreOtherRecordsGivenUp(5));
-            Assert.False(tier.AreOtherRecordsGivenUp(6));
-            tier.GiveUpOtherRecords(5);
-            await tier.ExpireAsync(log, CancellationToken.None);
-        }
+        var elected = await OpenAsync(log, leaderEpoch: 2);
+        Assert.False(elected.IsTailGivenUp);
+        elected.GiveUpTail();
+        await elected.WriteGiveUpMarkAsync(CancellationToken.None);
+        await CopyAsync(log, leaderEpoch: 2);
 
-        await CopyAsync(log, leaderEpoch: 4);
-        await (await OpenAsync(log, leaderEpoch: 5)).ExpireAsync(log, CancellationToken.None);
+        var next = await OpenAsync(log, leaderEpoch: 3);
+        await next.ExpireAsync(log, CancellationToken.None);
+        Assert.True((await OpenAsync(log, leaderEpoch: 4)).IsTailGivenUp);
 
-        Assert.False((await OpenAsync(log, leaderEpoch: 6)).AreOtherRecordsGivenUp(5));
+        var longer = CreateLog(epoch: 2, batches: 5, valueBytes: 77);
+        await CopyAsync(longer, leaderEpoch: 4);
+        await (await OpenAsync(longer, leaderEpoch: 5)).ExpireAsync(longer, CancellationToken.None);
+        Assert.False((await OpenAsync(longer, leaderEpoch: 6)).IsTailGivenUp);
     }
 
     [Fact]
-    public async Task Records_that_a_failback_has_cut_or_a_copy_has_begun_to_replace_are_no_other_records()
+    public async Task Records_that_a_failback_has_cut_or_a_copy_has_begun_to_replace_are_obsolete()
     {
         await CopyAsync(CreateLog(epoch: 1, batches: 5), leaderEpoch: 1);
-        Assert.False(await EndsWithOtherRecordsAsync(CreateLog(epoch: 1, batches: 3), cut: new EpochEnd(1, 3)));
+        Assert.Equal(TierTail.Same, await CompareTailAsync(CreateLog(epoch: 1, batches: 5)));
+        Assert.Equal(TierTail.Obsolete, await CompareTailAsync(CreateLog(epoch: 1, batches: 3), new EpochEnd(1, 3)));
 
         var elected = CreateLog(epoch: 2, batches: 3, valueBytes: 77);
         await CopyAsync(elected, leaderEpoch: 2);
 
-        Assert.False(await EndsWithOtherRecordsAsync(elected));
+        Assert.Equal(TierTail.Obsolete, await CompareTailAsync(elected));
     }
 
     [Fact]
@@ -318,10 +320,12 @@ public sealed class TierComparisonTests
         }
     }
 
-    private async Task<bool> EndsWithOtherRecordsAsync(Log log, EpochEnd? cut = null)
+    private async Task<bool> EndsWithOtherRecordsAsync(Log log) => await CompareTailAsync(log) == TierTail.Different;
+
+    private async Task<TierTail> CompareTailAsync(Log log, EpochEnd? cut = null)
     {
         var tier = await OpenAsync(log, leaderEpoch: 9);
-        return await tier.FindEndOfOtherRecordsAsync(log, cut, CancellationToken.None) is not null;
+        return await tier.CompareTailAsync(log, cut, CancellationToken.None);
     }
 
     private Task<TieredPartition> OpenAsync(Log log, int leaderEpoch) =>
