@@ -29,28 +29,22 @@ public sealed partial class LogDirectory
             RunInParallel(
                 topicIds, SyncingThreads, entry => ReplaceMissingLog(entry.Key, entry.Value, settings(entry.Key)));
             var newLogs = topicIds.Keys.Where(_logs.ContainsKey).Select(partition => _logs[partition]).ToList();
+            if (newLogs.Count > 0)
+            {
+                _environment.Disk.SyncFolder(FullPath);
+            }
+
+            _checkpoints.KeepEntries(topicIds.Keys.Where(partition => !_logs.ContainsKey(partition)));
             try
             {
-                GuardDiskAccess(() => LowerCheckpointsOfNewLogs(newLogs, topicIds.Keys));
+                newLogs.ForEach(LowerCheckpoints);
             }
             catch (LogIOException error) when (error.IsShortage())
             {
-                // The other partitions must not wait. These replicas create their logs later, and report the shortage.
-                _checkpoints.KeepEntries(topicIds.Keys);
-                newLogs.ForEach(log => DeleteLog(log.TopicPartition));
+                // The other partitions must not wait. These logs take no records until a reopening has lowered them.
+                newLogs.ForEach(log => log.Interrupt(error));
             }
         });
-
-    private void LowerCheckpointsOfNewLogs(List<Log> newLogs, IEnumerable<TopicPartition> lostPartitions)
-    {
-        if (newLogs.Count > 0)
-        {
-            _environment.Disk.SyncFolder(FullPath);
-        }
-
-        _checkpoints.KeepEntries(lostPartitions.Where(partition => !_logs.ContainsKey(partition)));
-        newLogs.ForEach(_checkpoints.LowerAfterTruncation);
-    }
 
     private void FindMissingLogs(FolderScan scan)
     {
