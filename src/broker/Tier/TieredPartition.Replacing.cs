@@ -23,10 +23,13 @@ public sealed partial class TieredPartition
 
     /// <summary>The offsets at which the store ended when a leader gave up its last records.</summary>
     private readonly List<long> _givenUpEnds;
-    private bool _isGiveUpMarkUnwritten;
+    private List<long> _unwrittenGivenUpEnds = [];
 
     /// <summary>Whether an earlier leader has given up the store's last records.</summary>
-    public bool IsTailGivenUp => _givenUpEnds.Contains(ListedEndOffset);
+    public bool IsTailGivenUp => _givenUpEnds.Contains(TailEndOffset);
+
+    /// <summary>The end of the listed records that no copy has begun to replace.</summary>
+    private long TailEndOffset { get; }
 
     /// <summary>The end of all listed records, including obsolete and deleted ones.</summary>
     private long ListedEndOffset { get; }
@@ -46,7 +49,11 @@ public sealed partial class TieredPartition
 
     /// <summary>Lets the log replace the store's last records.</summary>
     /// <remarks>Call it before this object is used.</remarks>
-    public void GiveUpTail() => _isGiveUpMarkUnwritten = !IsTailGivenUp;
+    public void GiveUpTail()
+    {
+        long[] ends = [TailEndOffset, ListedEndOffset];
+        _unwrittenGivenUpEnds = [.. ends.Where(endOffset => endOffset > CopiedTo).Except(_givenUpEnds)];
+    }
 
     /// <summary>Sets <see cref="ConflictOffset"/>.</summary>
     /// <remarks>Call it before this object is used.</remarks>
@@ -55,15 +62,13 @@ public sealed partial class TieredPartition
     /// <summary>Tells later leaders if this one has given up the store's last records.</summary>
     public async Task WriteGiveUpMarkAsync(CancellationToken cancellation)
     {
-        if (!_isGiveUpMarkUnwritten)
+        while (_unwrittenGivenUpEnds is [var endOffset, ..])
         {
-            return;
+            var content = new MemoryStream([0], writable: false);
+            await _context.Store.PutAsync(FormatGiveUpMark(endOffset), content, cancellation).ConfigureAwait(false);
+            _givenUpEnds.Add(endOffset);
+            _unwrittenGivenUpEnds.RemoveAt(0);
         }
-
-        var name = FormatGiveUpMark(ListedEndOffset);
-        await _context.Store.PutAsync(name, new MemoryStream([0], writable: false), cancellation).ConfigureAwait(false);
-        _givenUpEnds.Add(ListedEndOffset);
-        _isGiveUpMarkUnwritten = false;
     }
 
     private async Task<bool> LacksStoredRecordAsync(Log log, long offset, CancellationToken cancellation) =>

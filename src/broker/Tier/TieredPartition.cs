@@ -52,6 +52,7 @@ public sealed partial class TieredPartition
 
         _listedObjects = [.. TierObject.In(folder, stored)];
         _map = TierMap.Of(_listedObjects, _startMarks);
+        TailEndOffset = FindEndOffset(new LogTail(EndOffset: 0, LastEpoch: int.MinValue));
         ListedEndOffset = _map.Parts.Select(part => part.To)
             .Concat(_startMarks.Select(start => start.Offset))
             .DefaultIfEmpty()

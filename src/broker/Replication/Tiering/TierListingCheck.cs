@@ -50,12 +50,12 @@ internal sealed class TierListingCheck(ReplicaMetadata metadata, ReplicaRepairs 
             return;
         }
 
-        // A mirror follows its source, so it loses nothing.
-        if (tail == TierTail.Obsolete || metadata.IsMirrored(replica.Id))
+        // The leader that gives records up reports them. A mirror follows its source, so it loses nothing.
+        if (tail == TierTail.Obsolete || tier.IsTailGivenUp || metadata.IsMirrored(replica.Id))
         {
             tier.GiveUpTail();
         }
-        else if (tier.IsTailGivenUp || MayGiveUpRecords(replica, tier.LeaderEpoch))
+        else if (MayGiveUpRecords(replica, tier.LeaderEpoch))
         {
             tier.GiveUpTail();
             repairs.OnTieredRecordsReplaced(replica, tier.CopiedTo);

@@ -229,18 +229,22 @@ public sealed class TierComparisonTests
     }
 
     [Fact]
-    public async Task Later_leaders_learn_that_records_were_given_up_until_the_copies_pass_them()
+    public async Task Given_up_records_stay_so_until_the_copies_pass_them_and_their_replacements_are_not()
     {
         await CopyAsync(CreateLog(epoch: 1, batches: 5), leaderEpoch: 1);
-        var log = CreateLog(epoch: 2, batches: 3, valueBytes: 77);
+        var log = CreateLog(epoch: 2, batches: 1, valueBytes: 77);
         var elected = await OpenAsync(log, leaderEpoch: 2);
         Assert.False(elected.IsTailGivenUp);
         elected.GiveUpTail();
         await elected.WriteGiveUpMarkAsync(CancellationToken.None);
-        await CopyAsync(log, leaderEpoch: 2);
+        Assert.True((await OpenAsync(log, leaderEpoch: 2)).IsTailGivenUp);
 
+        await CopyAsync(log, leaderEpoch: 2);
         var next = await OpenAsync(log, leaderEpoch: 3);
         await next.ExpireAsync(log, CancellationToken.None);
+        Assert.False(next.IsTailGivenUp);
+
+        await DeleteObjectAsync(offset: 0);
         Assert.True((await OpenAsync(log, leaderEpoch: 4)).IsTailGivenUp);
 
         var longer = CreateLog(epoch: 2, batches: 5, valueBytes: 77);
