@@ -50,13 +50,14 @@ internal sealed class TierListingCheck(ReplicaMetadata metadata, ReplicaRepairs 
             return;
         }
 
-        // The leader that gives records up reports them. A mirror follows its source, so it loses nothing.
-        if (tail == TierTail.Obsolete || tier.IsTailGivenUp || metadata.IsMirrored(replica.Id))
+        // A mirror follows its source, so it loses nothing.
+        if (tail == TierTail.Obsolete || metadata.IsMirrored(replica.Id))
         {
             tier.GiveUpTail();
         }
-        else if (MayGiveUpRecords(replica, tier.LeaderEpoch))
+        else if (tier.IsTailGivenUp || MayGiveUpRecords(replica, tier.LeaderEpoch))
         {
+            // Each leader reports it, because its log may lack more than that of the one which wrote the mark.
             tier.GiveUpTail();
             repairs.OnTieredRecordsReplaced(replica, tier.CopiedTo);
         }
