@@ -96,13 +96,16 @@ public sealed class ReplicaLogs(
         var log = directories.Find(partition, id.TopicId)
             ?? directories.Open(
                 partition, id.TopicId, metadata.SettingsOf(partition), assignedDirectory, GetDirectoriesToAvoid(image));
-        if (_missingLogEndOffsets.TryRemove(id, out var expectedEndOffset))
+        if (_missingLogEndOffsets.TryRemove(id, out var expectedEndOffset) && !KnowsOfLoss(log, expectedEndOffset))
         {
-            log.MarkIncomplete(Math.Max(expectedEndOffset, log.ExpectedEndOffset));
+            log.MarkIncomplete(expectedEndOffset);
         }
 
         return log;
     }
+
+    private static bool KnowsOfLoss(Log log, long expectedEndOffset) =>
+        log.MayBeIncomplete && log.ExpectedEndOffset >= expectedEndOffset;
 
     /// <summary>The directories that get a new replica only if no other directory is left.</summary>
     private HashSet<string> GetDirectoriesToAvoid(MetadataImage image)
