@@ -79,6 +79,10 @@ public sealed class CapturedTableOracleTests(CaptureServers servers)
         // A query of ksqlDB's planner stores all columns of a table, so only the other readers outlast this.
         await RunRoundAsync(changes.RemoveColumns());
 
+        // A chunk that was read before the DDL can arrive after it, and a replacement reads the newest record.
+        // Once no row has the column that was renamed last, no such chunk is on its way.
+        await WaitForWarningAsync($"SELECT extra FROM {table}", "no such column");
+
         // New columns come with a replacement, while the views keep running.
         var replaced = await cluster.Sql.RunAsync($"CREATE OR REPLACE {definition}");
         Assert.Contains("ID, AMOUNT, QTY, SPARE, EXTRA", Assert.Single(replaced.Warnings), StringComparison.Ordinal);
