@@ -14,6 +14,8 @@ public sealed class TierConflictGuideTests : IDisposable
 
     private static readonly Page Tiered = Page.Guide("operate/tiered-storage");
 
+    private static readonly CodeBlock Diagnosis = Tiered.GetSingleBlock("bash", "milena doctor");
+
     private readonly DirectoryInfo _folder = Directory.CreateTempSubdirectory("milena-conflict-");
 
     private string Store => Path.Combine(_folder.FullName, "store");
@@ -27,19 +29,50 @@ public sealed class TierConflictGuideTests : IDisposable
         Clients.Require("jq", "apt-get install jq");
         using var reader = StartTieredNode();
         CauseConflict(reader);
+        reader.Run($"milena group reset billing --topic {Topic}:0 --to latest --yes");
 
-        var diagnosis = Tiered.GetSingleBlock("bash", "milena doctor");
-        reader.RunUntil(diagnosis, "has a conflict", exitCode: 1);
+        reader.RunUntil(Diagnosis, "has a conflict", exitCode: 1);
+        reader.Run(Tiered.GetSingleBlock("bash", "milena topic alter"));
+        var producers = reader.Run(Tiered.GetSingleBlock("bash", "milena transaction producers"));
+        Assert.Contains("OPEN SINCE OFFSET", producers, StringComparison.Ordinal);
         reader.Run(Tiered.GetSingleBlock("bash", "> saved.jsonl"));
         reader.Node.Stop();
         var removal = Tiered.GetSingleBlock("bash", "mv ");
         reader.Run(removal.With("/var/tmp", _folder.FullName).With("/var/lib/milena", reader.Node.Data));
         reader.Node.Start();
-        reader.RunUntil(diagnosis with { Output = null }, @"\Aserious: Broker 1 has lost[^\n]*\n\z", exitCode: 1);
+        reader.RunUntil(Diagnosis with { Output = null }, @"\Aserious: Broker 1 has lost[^\n]*\n\z", exitCode: 1);
         reader.Run(Tiered.GetSingleBlock("bash", "> current.jsonl"));
+        reader.Run(Tiered.GetSingleBlock("bash", "milena group reset"));
 
-        var keys = reader.Run($"milena consume {Topic} --from earliest --max 2 --output json | jq -r .key");
+        var keys = reader.Run("kcat -b $MILENA_SERVER -q -G billing -c 2 -f '%k\\n' " + Topic);
         Assert.Equal("early\ntiered\n", keys);
+    }
+
+    [SkippableFact]
+    public void Records_that_are_given_up_stay_so_after_a_restart_without_the_setting()
+    {
+        Skip.IfNot(TestProfile.IsNightly, "It starts a node five times.");
+        Clients.Require("jq", "apt-get install jq");
+        using var reader = StartTieredNode();
+        CauseConflict(reader);
+        reader.RunUntil(Diagnosis, "has a conflict", exitCode: 1);
+
+        reader.Node.Stop();
+        reader.Node.Start("--set", $"milena.repair.accept-loss={Topic}-0");
+        reader.RunUntil(Diagnosis with { Output = null }, "the log replaces them", exitCode: 1);
+        reader.Node.Stop();
+        reader.Node.Start();
+        TierFirstSegment(reader, key: "newer");
+
+        var keys = reader.Run($"milena consume {Topic} --from earliest --output json | jq -r .key");
+        Assert.Equal("early\nlate\nnewer\nnewer\n", keys);
+    }
+
+    private static void TierFirstSegment(ReaderOfGuide reader, string key)
+    {
+        reader.Run($"printf '%0{LargeRecordBytes}d\\n' 1 2 | milena produce {Topic} --key {key}");
+        // The broker deletes a segment only after it has verified the copy.
+        Wait.Until(() => !File.Exists(Path.Combine(reader.Node.Data, $"{Topic}-0", "00000000000000000000.log")));
     }
 
     private ReaderOfGuide StartTieredNode()
@@ -62,9 +95,7 @@ public sealed class TierConflictGuideTests : IDisposable
         reader.Run($"cp -a '{node.Data}' old");
 
         node.Start();
-        reader.Run($"printf '%0{LargeRecordBytes}d\\n' 1 2 | milena produce {Topic} --key tiered");
-        // The broker deletes a segment only after it has verified the copy.
-        Wait.Until(() => !File.Exists(Path.Combine(node.Data, $"{Topic}-0", "00000000000000000000.log")));
+        TierFirstSegment(reader, key: "tiered");
         node.Stop();
 
         reader.Run($"rm -r '{node.Data}'; mv old '{node.Data}'; mv '{Store}' away");
