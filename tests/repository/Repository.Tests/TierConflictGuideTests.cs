@@ -9,6 +9,8 @@ public sealed class TierConflictGuideTests : IDisposable
 {
     private const string Topic = "invoices-archive";
 
+    private const string MetadataFolder = "__cluster_metadata-0";
+
     /// <summary>A segment of 1 MiB has room for one such record, so each further record closes a segment.</summary>
     private const int LargeRecordBytes = 600_000;
 
@@ -27,8 +29,9 @@ public sealed class TierConflictGuideTests : IDisposable
     {
         Skip.IfNot(TestProfile.IsNightly, "It starts a node four times.");
         Clients.Require("jq", "apt-get install jq");
+        Clients.Require("kcat", "apt-get install kcat");
         using var reader = StartTieredNode();
-        CauseConflict(reader);
+        CauseConflict(reader, keepsCurrentMetadata: false);
         reader.Run($"milena group reset billing --topic {Topic}:0 --to latest --yes");
 
         reader.RunUntil(Diagnosis, "has a conflict", exitCode: 1);
@@ -44,7 +47,7 @@ public sealed class TierConflictGuideTests : IDisposable
         reader.Run(Tiered.GetSingleBlock("bash", "> current.jsonl"));
         reader.Run(Tiered.GetSingleBlock("bash", "milena group reset"));
 
-        var keys = reader.Run("kcat -b $MILENA_SERVER -q -G billing -c 2 -f '%k\\n' " + Topic);
+        var keys = reader.Run($"kcat -b $MILENA_SERVER -q -G billing -c 2 -f '%k\\n' {Topic}");
         Assert.Equal("early\ntiered\n", keys);
     }
 
@@ -54,7 +57,7 @@ public sealed class TierConflictGuideTests : IDisposable
         Skip.IfNot(TestProfile.IsNightly, "It starts a node five times.");
         Clients.Require("jq", "apt-get install jq");
         using var reader = StartTieredNode();
-        CauseConflict(reader);
+        CauseConflict(reader, keepsCurrentMetadata: true);
         reader.RunUntil(Diagnosis, "has a conflict", exitCode: 1);
 
         reader.Node.Stop();
@@ -84,7 +87,7 @@ public sealed class TierConflictGuideTests : IDisposable
     }
 
     /// <summary>Starts the node from an old copy of its disk while the store is away, and writes a record.</summary>
-    private void CauseConflict(ReaderOfGuide reader)
+    private void CauseConflict(ReaderOfGuide reader, bool keepsCurrentMetadata)
     {
         var node = reader.Node;
         reader.Run(
@@ -97,6 +100,11 @@ public sealed class TierConflictGuideTests : IDisposable
         node.Start();
         TierFirstSegment(reader, key: "tiered");
         node.Stop();
+
+        if (keepsCurrentMetadata)
+        {
+            reader.Run($"rm -r old/{MetadataFolder}; mv '{node.Data}/{MetadataFolder}' old");
+        }
 
         reader.Run($"rm -r '{node.Data}'; mv old '{node.Data}'; mv '{Store}' away");
         node.Start();
