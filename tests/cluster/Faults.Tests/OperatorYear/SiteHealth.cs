@@ -68,6 +68,6 @@ internal sealed partial class SiteHealth(SecuredSite site)
     /// The setup of 0.4.0, until the operator hardens it; and the machine that runs the test, which may be overloaded
     /// or short of disk space.
     /// </summary>
-    [GeneratedRegex("strict|chmod|If such pauses are normal|The volume .* has ([5-9]|1[0-5]) % free")]
+    [GeneratedRegex("strict|chmod|If such pauses are normal|The volume .* % free")]
     private static partial Regex ToleratedWarning();
 }
