@@ -44,11 +44,12 @@ public sealed class TierConflictGuideTests : IDisposable
         reader.Run(removal.With("/var/tmp", _folder.FullName).With("/var/lib/milena", reader.Node.Data));
         reader.Node.Start();
         reader.RunUntil(Diagnosis with { Output = null }, @"\Aserious: Broker 1 has lost[^\n]*\n\z", exitCode: 1);
-        reader.Run(Tiered.GetSingleBlock("bash", "> current.jsonl"));
+        var missing = reader.Run(Tiered.GetSingleBlock("bash", "> current.jsonl"));
+        SendAgain(reader, missing);
         reader.Run(Tiered.GetSingleBlock("bash", "milena group reset"));
 
-        var keys = reader.Run($"kcat -b $MILENA_SERVER -q -G billing -c 2 -f '%k\\n' {Topic}");
-        Assert.Equal("early\ntiered\n", keys);
+        var keys = reader.Run($"kcat -b $MILENA_SERVER -q -G billing -c 4 -f '%k\\n' {Topic}");
+        Assert.Equal("early\ntiered\nlate\nlate\n", keys);
     }
 
     [SkippableFact]
@@ -68,8 +69,12 @@ public sealed class TierConflictGuideTests : IDisposable
         TierFirstSegment(reader, key: "newer");
 
         var keys = reader.Run($"milena consume {Topic} --from earliest --output json | jq -r .key");
-        Assert.Equal("early\nlate\nnewer\nnewer\n", keys);
+        Assert.Equal("early\nlate\nlate\nnewer\nnewer\n", keys);
     }
+
+    private static void SendAgain(ReaderOfGuide reader, string listedRecords) => reader.Run(
+        $"echo '{listedRecords}' | jq -r '.key + \":\" + .value' "
+        + $"| milena produce {Topic} --separator : --key-format base64 --value-format base64");
 
     private static void TierFirstSegment(ReaderOfGuide reader, string key)
     {
@@ -86,7 +91,7 @@ public sealed class TierConflictGuideTests : IDisposable
         return new ReaderOfGuide(new CodeBlock("bash", start));
     }
 
-    /// <summary>Starts the node from an old copy of its disk while the store is away, and writes a record.</summary>
+    /// <summary>Starts the node from an old copy while the store is away, and writes past the store's end.</summary>
     private void CauseConflict(ReaderOfGuide reader, bool keepsCurrentMetadata)
     {
         var node = reader.Node;
@@ -108,7 +113,7 @@ public sealed class TierConflictGuideTests : IDisposable
 
         reader.Run($"rm -r '{node.Data}'; mv old '{node.Data}'; mv '{Store}' away");
         node.Start();
-        reader.Run($"milena produce {Topic} --key late --value 'invoice 4'");
+        reader.Run($"printf 'invoice %d\\n' 4 5 | milena produce {Topic} --key late");
         reader.Run($"mv away '{Store}'");
     }
 }
