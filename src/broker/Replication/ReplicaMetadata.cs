@@ -75,10 +75,8 @@ public sealed class ReplicaMetadata(int brokerId, MetadataStore store, ConfigRes
             return tail;
         }
 
-        return tail with { Cut = new EpochEnd(truncation.LeaderEpoch, truncation.Offset) };
+        return tail with { Cut = new(truncation.LeaderEpoch, truncation.Offset, truncation.SavedEndOffset) };
     }
-
-    internal bool IsMirrored(ReplicaId id) => MirrorRole.Of(store.Current.Mirrors.Find(id.TopicId)) is not null;
 
     internal bool IsOrderedToTruncate(ReplicaId id) =>
         MirrorRecords.IsTruncatingLeader(store.Current, id.TopicId, id.Partition, id.BrokerId);

@@ -34,8 +34,8 @@ public sealed partial class TieredPartition
     /// <summary>The end of all listed records, including obsolete and deleted ones.</summary>
     private long ListedEndOffset { get; }
 
-    /// <param name="cut">What a failback has removed; null if none has.</param>
-    public async Task<TierTail> CompareTailAsync(Log log, EpochEnd? cut, CancellationToken cancellation)
+    /// <param name="cut">What a failback has ordered to remove; null if none has.</param>
+    public async Task<TierTail> CompareTailAsync(Log log, FailbackCut? cut, CancellationToken cancellation)
     {
         var endOffset = FindEndOffset(new LogTail(log.LogEndOffset, LastEpoch: int.MinValue, cut));
         var isCopied = endOffset <= CopiedTo;
@@ -71,8 +71,28 @@ public sealed partial class TieredPartition
         }
     }
 
-    private async Task<bool> LacksStoredRecordAsync(Log log, long offset, CancellationToken cancellation) =>
-        offset >= log.LogEndOffset || await HasOtherBatchAsync(log, offset, cancellation).ConfigureAwait(false);
+    private async Task<bool> LacksStoredRecordAsync(Log log, long offset, CancellationToken cancellation)
+    {
+        if (offset >= log.LogEndOffset || await HasOtherBatchAsync(log, offset, cancellation).ConfigureAwait(false))
+        {
+            return true;
+        }
+
+        // If the object is damaged, or the log has skipped the offset, only the epochs can show a difference.
+        return HasOtherEpoch(log, offset) && !await HasSameBatchAsync(log, offset, cancellation).ConfigureAwait(false);
+    }
+
+    /// <summary>Whether the log has another epoch at an offset than the one with which its object ends.</summary>
+    private bool HasOtherEpoch(Log log, long offset)
+    {
+        if (Map.Find(offset) is not { } part)
+        {
+            return false;
+        }
+
+        var epochEnd = log.EndOffsetForEpoch(part.Object.LastEpoch);
+        return epochEnd.Epoch != part.Object.LastEpoch || epochEnd.EndOffset <= offset;
+    }
 
     /// <summary>Until the copies have passed them, given-up records can become the store's last ones again.</summary>
     private void ExpireGiveUpMarks()

@@ -50,8 +50,7 @@ internal sealed class TierListingCheck(ReplicaMetadata metadata, ReplicaRepairs 
             return;
         }
 
-        // A mirror follows its source, so it loses nothing.
-        if (tail == TierTail.Obsolete || metadata.IsMirrored(replica.Id))
+        if (tail == TierTail.Obsolete)
         {
             tier.GiveUpTail();
         }

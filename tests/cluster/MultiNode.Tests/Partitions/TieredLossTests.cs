@@ -1,8 +1,11 @@
+using System.Net;
 using Milena.Client;
 using Milena.Model;
+using Milena.Protocol;
 using Milena.Storage;
 using Milena.Support;
 using Milena.Support.Nodes;
+using Milena.Wire;
 
 namespace Milena.MultiNode.Tests.Partitions;
 
@@ -197,6 +200,36 @@ public sealed class TieredLossTests : IAsyncLifetime
     }
 
     [Fact]
+    public async Task A_damaged_last_object_does_not_hide_the_reused_offsets()
+    {
+        await ReuseTieredOffsetsWhileStoreFailsAsync();
+        File.Delete(Path.Combine(Data, LogFolder, LogFiles.UncheckedEnd));
+        var lastObject = Directory.GetFiles(Store, "*.log", SearchOption.AllDirectories).Max()!;
+        File.WriteAllBytes(lastObject, new byte[new FileInfo(lastObject).Length]);
+
+        await StartNodeAsync();
+
+        await WhenLossIsReportedAsync("stops copying");
+        Assert.InRange(Assert.Single(_cluster[1].Replicas.Repairs.Damage).Range.From, 0, EarlyEnd);
+    }
+
+    [Fact]
+    public async Task An_old_copy_continues_after_the_tiered_records_that_a_declined_failback_has_not_saved()
+    {
+        await StartNodeAsync();
+        await AppendUpToAsync(LatestEnd + 1);
+        await OrderTruncationAsync(EarlyEnd, savedEnd: LatestEnd);
+        await MoveAllRecordsToStoreAsync();
+        await _cluster.StopAsync(1);
+        ReplaceFiles(Copy.Early, Copy.Early);
+
+        await StartNodeAsync();
+
+        Assert.Equal(LatestEnd + 1, Wire.Append(Batches.Plain()));
+        Assert.Equal([0, 1, 2, 3, 4, 5, 6, 7], await ReadOffsetsUpToAsync(LatestEnd + 1));
+    }
+
+    [Fact]
     public async Task A_topic_that_allows_unclean_elections_replaces_the_tiered_records_with_an_alert()
     {
         string[] unclean = ["--set", "unclean.leader.election.enable=true"];
@@ -295,6 +328,25 @@ public sealed class TieredLossTests : IAsyncLifetime
         Assert.Equal(EarlyEnd, Wire.Append(Batches.Plain(records: LatestEnd - EarlyEnd)));
         await _cluster.StopAsync(1);
         Directory.Move(UnmountedStore, Store);
+    }
+
+    /// <summary>Orders what a failback would, and waits for the epoch in which the leader decides.</summary>
+    private async Task OrderTruncationAsync(long offset, long savedEnd)
+    {
+        var replica = _cluster[1].Replicas.Find(Partition)!;
+        var epoch = replica.Leadership.Epoch;
+        var order = new AlterMirrorRequest.NamedValue { Name = "0", Value = $"{epoch},{offset},{savedEnd}" };
+        var request = new AlterMirrorRequest
+        {
+            Action = (sbyte)MirrorAction.Truncate,
+            Mirror = "standby",
+            Topics = [new() { Name = Topic, TopicId = replica.Id.TopicId, Values = [order] }],
+        };
+        var address = IPEndPoint.Parse(_cluster.BootstrapServers);
+        using var client = new WireClient($"{address.Address}", address.Port);
+        var response = Assert.IsType<AlterMirrorResponse>(client.Ask(ApiKey.AlterMirror, 0, request));
+        Assert.Equal(ErrorCode.None, response.ErrorCode);
+        await Wait.UntilAsync(() => replica.Leadership is { IsLeader: true } leadership && leadership.Epoch > epoch);
     }
 
     /// <summary>The next record gets this offset, and all stay readable when it has moved to the store too.</summary>

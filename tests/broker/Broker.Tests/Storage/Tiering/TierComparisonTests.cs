@@ -11,6 +11,7 @@ public sealed class TierComparisonTests
     private const int AnyEpoch = int.MinValue;
 
     private static readonly Guid Topic = Guid.NewGuid();
+    private static readonly FailbackCut CutFrom3 = new(LeaderEpoch: 1, Offset: 3, SavedEndOffset: 5);
     private static readonly LogSettings Settings =
         new() { RemoteStorageEnable = true, RetentionMs = LogSettings.Unlimited };
 
@@ -120,9 +121,22 @@ public sealed class TierComparisonTests
     {
         await CopyAsync(CreateLog(epoch: 1, batches: 5), leaderEpoch: 1);
 
-        var end = await FindEndAsync(CreateLog(epoch: 1, batches: 1), lastEpoch: 1, cut: new EpochEnd(1, 3));
+        var end = await FindEndAsync(CreateLog(epoch: 1, batches: 1), lastEpoch: 1, CutFrom3);
 
         Assert.Equal(new TierEnd(3, HoldsLog: true), end);
+    }
+
+    [Theory]
+    [InlineData(1, 6, TierTail.Different)]
+    [InlineData(0, 3, TierTail.Obsolete)]
+    public async Task Records_beyond_the_saved_ones_show_that_a_failback_was_declined_only_in_its_own_epoch(
+        int epoch, long endOffset, TierTail tail)
+    {
+        await CopyAsync(CreateLog(epoch, batches: 6), epoch);
+        var log = CreateLog(epoch, batches: 3);
+
+        Assert.Equal(endOffset, (await FindEndAsync(log, epoch, CutFrom3)).Offset);
+        Assert.Equal(tail, await CompareTailAsync(log, CutFrom3));
     }
 
     [Fact]
@@ -130,7 +144,7 @@ public sealed class TierComparisonTests
     {
         await TieredPartition.WriteStartMarkAsync(CreateContext(), Topic, 0, new(5, 1), CancellationToken.None);
 
-        var end = await FindEndAsync(CreateLog(epoch: 1, batches: 3), lastEpoch: 1, cut: new EpochEnd(1, 3));
+        var end = await FindEndAsync(CreateLog(epoch: 1, batches: 3), lastEpoch: 1, CutFrom3);
 
         Assert.Equal(3, end.Offset);
     }
@@ -228,6 +242,32 @@ public sealed class TierComparisonTests
         Assert.True(await EndsWithOtherRecordsAsync(CreateLog(epoch: 3, batches: 7, valueBytes: 77)));
     }
 
+    [Theory]
+    [InlineData(1, false)]
+    [InlineData(2, true)]
+    public async Task The_epochs_decide_if_the_log_has_skipped_the_last_offsets_of_the_store(int epoch, bool differs)
+    {
+        await CopyAsync(CreateLog(epoch: 1, batches: 5), leaderEpoch: 1);
+        var log = CreateLog(epoch: 1, batches: 3);
+        log.SkipTo(5, epoch);
+
+        Assert.Equal(differs, await EndsWithOtherRecordsAsync(log));
+    }
+
+    [Theory]
+    [InlineData(1, ".log", false)]
+    [InlineData(1, ".index", false)]
+    [InlineData(2, ".log", true)]
+    [InlineData(2, ".index", true)]
+    public async Task The_epochs_decide_if_the_last_object_is_damaged(int epoch, string suffix, bool differs)
+    {
+        await CopyAsync(CreateLog(epoch: 1, batches: 5), leaderEpoch: 1);
+        var name = _store.Objects.Keys.Where(name => name.EndsWith(suffix, StringComparison.Ordinal)).Max()!;
+        await _store.PutAsync(name, new MemoryStream(new byte[_store.Objects[name].Length]), CancellationToken.None);
+
+        Assert.Equal(differs, await EndsWithOtherRecordsAsync(CreateLog(epoch, batches: 7)));
+    }
+
     [Fact]
     public async Task Given_up_records_stay_so_until_the_copies_pass_them_and_their_replacements_are_not()
     {
@@ -258,7 +298,7 @@ public sealed class TierComparisonTests
     {
         await CopyAsync(CreateLog(epoch: 1, batches: 5), leaderEpoch: 1);
         Assert.Equal(TierTail.Same, await CompareTailAsync(CreateLog(epoch: 1, batches: 5)));
-        Assert.Equal(TierTail.Obsolete, await CompareTailAsync(CreateLog(epoch: 1, batches: 3), new EpochEnd(1, 3)));
+        Assert.Equal(TierTail.Obsolete, await CompareTailAsync(CreateLog(epoch: 1, batches: 3), CutFrom3));
 
         var elected = CreateLog(epoch: 2, batches: 3, valueBytes: 77);
         await CopyAsync(elected, leaderEpoch: 2);
@@ -326,7 +366,7 @@ public sealed class TierComparisonTests
 
     private async Task<bool> EndsWithOtherRecordsAsync(Log log) => await CompareTailAsync(log) == TierTail.Different;
 
-    private async Task<TierTail> CompareTailAsync(Log log, EpochEnd? cut = null)
+    private async Task<TierTail> CompareTailAsync(Log log, FailbackCut? cut = null)
     {
         var tier = await OpenAsync(log, leaderEpoch: 9);
         return await tier.CompareTailAsync(log, cut, CancellationToken.None);
@@ -335,8 +375,9 @@ public sealed class TierComparisonTests
     private Task<TieredPartition> OpenAsync(Log log, int leaderEpoch) =>
         TieredPartition.OpenAsync(CreateContext(), Topic, 0, leaderEpoch, log, () => { }, CancellationToken.None);
 
-    private Task<TierEnd> FindEndAsync(Log log, int lastEpoch, EpochEnd? cut = null) => TieredPartition.FindEndAsync(
-        CreateContext(), Topic, 0, log, new LogTail(log.LogEndOffset, lastEpoch, cut), CancellationToken.None);
+    private Task<TierEnd> FindEndAsync(Log log, int lastEpoch, FailbackCut? cut = null) =>
+        TieredPartition.FindEndAsync(
+            CreateContext(), Topic, 0, log, new LogTail(log.LogEndOffset, lastEpoch, cut), CancellationToken.None);
 
     private TierContext CreateContext()
     {
