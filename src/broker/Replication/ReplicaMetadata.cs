@@ -65,7 +65,7 @@ public sealed class ReplicaMetadata(int brokerId, MetadataStore store, ConfigRes
     internal PartitionTruncation? FindTruncation(ReplicaId id) =>
         MirrorRecords.FindTruncation(store.Current, id.TopicId, id.Partition);
 
-    /// <summary>Adds to a log's end the records that a failback has removed.</summary>
+    /// <summary>Adds to a log's end the records that a failback has ordered to remove.</summary>
     internal LogTail DescribeTail(ReplicaId id, EpochEnd end)
     {
         var tail = new LogTail(end.EndOffset, end.Epoch);

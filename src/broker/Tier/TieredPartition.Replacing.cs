@@ -71,21 +71,19 @@ public sealed partial class TieredPartition
         }
     }
 
-    private async Task<bool> LacksStoredRecordAsync(Log log, long offset, CancellationToken cancellation)
-    {
-        if (offset >= log.LogEndOffset || await HasOtherBatchAsync(log, offset, cancellation).ConfigureAwait(false))
-        {
-            return true;
-        }
+    private async Task<bool> LacksStoredRecordAsync(Log log, long offset, CancellationToken cancellation) =>
+        offset >= log.LogEndOffset
+        || HasOtherEpoch(log, offset)
+        || await HasOtherBatchAsync(log, offset, cancellation).ConfigureAwait(false);
 
-        // If the object is damaged, or the log has skipped the offset, only the epochs can show a difference.
-        return HasOtherEpoch(log, offset) && !await HasSameBatchAsync(log, offset, cancellation).ConfigureAwait(false);
-    }
-
-    /// <summary>Whether the log has another epoch at an offset than the one with which its object ends.</summary>
+    /// <summary>Whether an object ends with this offset, and the log has another leader epoch there.</summary>
+    /// <remarks>
+    /// Batches alone are not enough: the object may be damaged, and a mirror that has fetched the same last batch again
+    /// may have skipped earlier ones.
+    /// </remarks>
     private bool HasOtherEpoch(Log log, long offset)
     {
-        if (Map.Find(offset) is not { } part)
+        if (Map.Find(offset) is not { } part || part.Object.End - 1 != offset)
         {
             return false;
         }

@@ -262,10 +262,34 @@ public sealed class TierComparisonTests
     public async Task The_epochs_decide_if_the_last_object_is_damaged(int epoch, string suffix, bool differs)
     {
         await CopyAsync(CreateLog(epoch: 1, batches: 5), leaderEpoch: 1);
-        var name = _store.Objects.Keys.Where(name => name.EndsWith(suffix, StringComparison.Ordinal)).Max()!;
-        await _store.PutAsync(name, new MemoryStream(new byte[_store.Objects[name].Length]), CancellationToken.None);
+        DamageLastObject(suffix);
 
         Assert.Equal(differs, await EndsWithOtherRecordsAsync(CreateLog(epoch, batches: 7)));
+    }
+
+    [Fact]
+    public async Task A_log_that_has_skipped_stored_records_differs_although_it_has_the_last_batch_again()
+    {
+        await CopyAsync(CreateLog(epoch: 1, batches: 5), leaderEpoch: 1);
+        var mirror = new LogFixture(Settings);
+        mirror.Append(Batches.Plain(valueBytes: 10), 1);
+        mirror.Log.SkipTo(4, leaderEpoch: 2);
+        mirror.Append(Batches.Plain(valueBytes: 10), 2);
+
+        Assert.True(await EndsWithOtherRecordsAsync(mirror.Log));
+    }
+
+    [Fact]
+    public async Task A_damaged_object_whose_last_epoch_a_failback_has_removed_is_obsolete()
+    {
+        var former = new LogFixture(Settings);
+        former.Append(Batches.Plain(records: 3), 0);
+        former.Append(Batches.Plain(records: 2), 1);
+        former.Log.Roll();
+        await CopyAsync(former.Log, leaderEpoch: 1);
+        DamageLastObject(".log");
+
+        Assert.Equal(TierTail.Obsolete, await CompareTailAsync(CreateLog(epoch: 0, batches: 3), CutFrom3));
     }
 
     [Fact]
@@ -353,6 +377,12 @@ public sealed class TierComparisonTests
         {
             Assert.True(await tier.CopyNextAsync(log, log.LogEndOffset, CancellationToken.None));
         }
+    }
+
+    private void DamageLastObject(string suffix)
+    {
+        var lastName = _store.Objects.Keys.Where(name => name.EndsWith(suffix, StringComparison.Ordinal)).Max()!;
+        Array.Clear(_store.Objects[lastName]);
     }
 
     private async Task DeleteObjectAsync(long offset)
