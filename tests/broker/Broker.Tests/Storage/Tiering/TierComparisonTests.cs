@@ -268,6 +268,17 @@ public sealed class TierComparisonTests
     }
 
     [Fact]
+    public async Task A_log_that_has_missed_the_epoch_of_a_damaged_last_object_differs()
+    {
+        await CopyAsync(CreateLog(epoch: 1, batches: 5), leaderEpoch: 1);
+        DamageLastObject(".log");
+        var log = CreateLog(epoch: 0, batches: 7);
+        log.SkipTo(8, leaderEpoch: 2);
+
+        Assert.True(await EndsWithOtherRecordsAsync(log));
+    }
+
+    [Fact]
     public async Task A_log_that_has_skipped_stored_records_differs_although_it_has_the_last_batch_again()
     {
         await CopyAsync(CreateLog(epoch: 1, batches: 5), leaderEpoch: 1);
