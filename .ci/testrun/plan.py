@@ -37,7 +37,7 @@ class Job:
     filter: str = ''
 
     def build_arguments(self):
-        assembly = PROJECT_FOLDERS[self.project] / f'bin/Release/net10.0/Milena.{self.project}.dll'
+        assembly = PROJECT_FOLDERS[self.project] / f'bin/Release/net11.0/Milena.{self.project}.dll'
         arguments = [assembly, '--logger', f'trx;LogFileName={self.name}.trx']
         if self.filter:
             arguments += ['--filter', self.filter]

@@ -27,7 +27,7 @@ jobs:
       - uses: actions/checkout@v5
       - uses: actions/setup-dotnet@v5
         with:
-          dotnet-version: 10.0.x
+          dotnet-version: 11.0.x
       # With CI set, tests would demand the programs that .ci/run installs on Linux.
       - shell: pwsh
         run: |

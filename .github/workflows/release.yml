@@ -24,7 +24,7 @@ jobs:
           persist-credentials: false
       - uses: actions/setup-dotnet@v5
         with:
-          dotnet-version: 10.0.x
+          dotnet-version: 11.0.x
       - name: Check that the tag is the program's version
         run: test "$GITHUB_REF_NAME" = "v$(dotnet msbuild src/Node -getProperty:Version)"
       - run: sudo apt-get update && sudo apt-get install -y rpm zip

@@ -5,12 +5,12 @@
 # Java: new KafkaContainer(DockerImageName.parse("milena").asCompatibleSubstituteFor("apache/kafka"))
 # For several processors: docker buildx build --platform linux/amd64,linux/arm64 -f deploy/image/Dockerfile -t NAME --push .
 # The compiler runs on the processor of the machine that builds, since emulation would take many times as long.
-FROM --platform=$BUILDPLATFORM mcr.microsoft.com/dotnet/sdk:10.0 AS build
+FROM --platform=$BUILDPLATFORM mcr.microsoft.com/dotnet/sdk:11.0 AS build
 ARG TARGETARCH
 COPY . /source
 RUN dotnet publish /source/src/Node -c Release -a "$TARGETARCH" -o /opt/milena
 
-FROM mcr.microsoft.com/dotnet/aspnet:10.0
+FROM mcr.microsoft.com/dotnet/aspnet:11.0
 COPY --from=build /opt/milena /opt/milena
 COPY --chmod=755 deploy/image/run /etc/kafka/docker/run
 # A new volume gets the owner of the folder that it covers. Files for Kafka's image mount theirs at /var/lib/kafka/data.

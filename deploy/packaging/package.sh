@@ -45,8 +45,8 @@ dotnet publish src/Node "${options[@]}" -o "$program/lib" -v quiet >&2
 rm -f "$program"/lib/*.pdb
 mv "$program/lib/THIRD-PARTY-NOTICES.txt" "$program/"
 # The runtime that the SDK itself runs on is the one that the program was compiled ahead of time for.
-runtime=$(dotnet --list-runtimes | sed -n 's/^Microsoft\.AspNetCore\.App \(10\.[^ ]*\) \[\(.*\)\]$/\1 \2/p' | tail -1)
-[ -n "$runtime" ] || { echo 'milena: the .NET SDK here has no ASP.NET Core runtime 10.' >&2; exit 1; }
+runtime=$(dotnet --list-runtimes | sed -n 's/^Microsoft\.AspNetCore\.App \(11\.[^ ]*\) \[\(.*\)\]$/\1 \2/p' | tail -1)
+[ -n "$runtime" ] || { echo 'milena: the .NET SDK here has no ASP.NET Core runtime 11.' >&2; exit 1; }
 read -r release shared <<<"$runtime"
 shared=$(dirname "$shared")
 for framework in Microsoft.NETCore.App Microsoft.AspNetCore.App; do

@@ -8,7 +8,7 @@
 #   curl -X DELETE http://127.0.0.1:9404/drain
 set -eu
 here=$(dirname "$0")
-program=${MILENA:-$here/../../src/Node/bin/Release/net10.0/milena}
+program=${MILENA:-$here/../../src/Node/bin/Release/net11.0/milena}
 folder=${1:-three-nodes}
 port=${PORT:-9092}
 cluster=${CLUSTER_PORT:-4053}

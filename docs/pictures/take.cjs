@@ -9,8 +9,8 @@ const path = require('node:path');
 const { createInterface } = require('node:readline');
 
 const root = path.join(__dirname, '..', '..');
-const { chromium } = require(path.join(root, 'tests/operations/Operations.Tests/bin/Release/net10.0/.playwright/package'));
-const program = process.env.MILENA ?? path.join(root, 'src/Node/bin/Release/net10.0/milena');
+const { chromium } = require(path.join(root, 'tests/operations/Operations.Tests/bin/Release/net11.0/.playwright/package'));
+const program = process.env.MILENA ?? path.join(root, 'src/Node/bin/Release/net11.0/milena');
 const services = ['cluster', 'quorum', 'registry', 'rest', 'connect', 'sql', 'console'];
 
 const findBrowser = () => process.env.CHROMIUM ?? ['chromium-headless-shell', 'chromium', 'chromium-browser', 'google-chrome']

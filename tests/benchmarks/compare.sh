@@ -17,4 +17,4 @@ fi
 
 # Compiled ahead of time, as a release is: start time and memory depend on it.
 (cd "$root" && dotnet build tests/benchmarks/Bench -c Release -p:MilenaReadyToRun=true >&2)
-exec dotnet "$root/tests/benchmarks/Bench/bin/Release/net10.0/bench.dll" compare "$@"
+exec dotnet "$root/tests/benchmarks/Bench/bin/Release/net11.0/bench.dll" compare "$@"

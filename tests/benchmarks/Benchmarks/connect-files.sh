@@ -5,7 +5,7 @@
 set -euo pipefail
 cd "$(dirname "$0")/../../.."
 lines=${1:-1000000}
-milena=src/Node/bin/Release/net10.0/milena
+milena=src/Node/bin/Release/net11.0/milena
 [ -x "$milena" ] || { echo "Build first: dotnet build Cluster.sln -c Release" >&2; exit 2; }
 folder=$(mktemp -d)
 started=()

@@ -4,7 +4,7 @@
 # Needs PostgreSQL's programs; starts a server of its own on the loopback.
 set -euo pipefail
 cd "$(dirname "$0")/../../.."
-benchmarks=tests/benchmarks/Benchmarks/bin/Release/net10.0/Benchmarks.dll
+benchmarks=tests/benchmarks/Benchmarks/bin/Release/net11.0/Benchmarks.dll
 [ -f "$benchmarks" ] || { echo "Build first: dotnet build Cluster.sln -c Release" >&2; exit 2; }
 programs=$(ls -d /usr/lib/postgresql/*/bin | tail -1)
 folder=$(mktemp -d)

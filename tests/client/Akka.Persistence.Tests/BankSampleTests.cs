@@ -12,7 +12,7 @@ public sealed class BankSampleTests
         var sql = $"127.0.0.1:{FreePorts.One()}";
         using var node = new NodeProcess().Start([.. NodeProcess.SmallCoordinators, "--sql-listen", sql]);
         var program = Checkout.InProject(
-            "Bank.Sample", "bin", Checkout.Configuration, "net10.0", "Milena.Bank.Sample.dll");
+            "Bank.Sample", "bin", Checkout.Configuration, "net11.0", "Milena.Bank.Sample.dll");
 
         var printed = (await ExternalProgram.RunAsync("dotnet", program, node.Address, $"http://{sql}"))
             .EnsureSuccess();

@@ -34,16 +34,16 @@ run() {
     --logger 'console;verbosity=normal' -- RunConfiguration.TreatNoTestsAsError=true || status=1
 }
 
-[ ${#filters[@]} = 0 ] || run bin/Debug/net10.0 "$(IFS='|'; echo "${filters[*]}")"
+[ ${#filters[@]} = 0 ] || run bin/Debug/net11.0 "$(IFS='|'; echo "${filters[*]}")"
 
 # SQL Server's driver refuses to connect with invariant globalization, which the program and its tests have. So a copy runs without it, for
 # SQL Server alone. The copy lies beside the build, because tests find the repository from their folder.
 if [ -n "${MILENA_SQLSERVER_URL:-}" ]; then
   copy=$(mktemp -d bin/Debug/real.XXXXXX)
   trap 'rm -rf "$copy"' EXIT
-  cp -R bin/Debug/net10.0/. "$copy"
+  cp -R bin/Debug/net11.0/. "$copy"
   config=Milena.Connectors.Tests.runtimeconfig.json
-  sed -E 's/("System.Globalization.(Invariant|PredefinedCulturesOnly)": )true/\1false/' "bin/Debug/net10.0/$config" >"$copy/$config"
+  sed -E 's/("System.Globalization.(Invariant|PredefinedCulturesOnly)": )true/\1false/' "bin/Debug/net11.0/$config" >"$copy/$config"
   run "$copy" 'FullyQualifiedName~Tests.SqlServer.'
 fi
 

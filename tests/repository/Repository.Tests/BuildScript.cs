@@ -99,7 +99,7 @@ internal static class BuildScript
         var version =
             (string)JsonNode.Parse(System.IO.File.ReadAllText(manifest))!["tools"]!["powershell"]!["version"]!;
         return Path.Combine(
-            cache, "powershell", version, "tools", "net10.0", "any", OperatingSystem.IsWindows() ? "win" : "unix",
+            cache, "powershell", version, "tools", "net11.0", "any", OperatingSystem.IsWindows() ? "win" : "unix",
             "pwsh.dll");
     }
 }

@@ -149,7 +149,7 @@ public sealed class BuildScriptTests
             Assert.True(result.ExitCode == 0, result.Text + result.Error);
             var program = Path.GetFileName(NodeProcess.Program);
             // Identical assemblies show that publishing keeps any ahead-of-time compilation of the build.
-            var built = Checkout.PathOf("src", "Node", "bin", Checkout.Configuration, "net10.0");
+            var built = Checkout.PathOf("src", "Node", "bin", Checkout.Configuration, "net11.0");
             Assert.Equal(
                 File.ReadAllBytes(Path.Combine(built, "milena.dll")),
                 File.ReadAllBytes(Path.Combine(folder.FullName, "milena.dll")));
@@ -175,7 +175,7 @@ public sealed class BuildScriptTests
         using var copy = new ScriptCopy();
         copy.AddFile(
             "A.csproj",
-            """<Project Sdk="Microsoft.NET.Sdk"><PropertyGroup><TargetFramework>net10.0</TargetFramework><IsPackable>false</IsPackable></PropertyGroup></Project>""");
+            """<Project Sdk="Microsoft.NET.Sdk"><PropertyGroup><TargetFramework>net11.0</TargetFramework><IsPackable>false</IsPackable></PropertyGroup></Project>""");
         copy.AddFile("Cluster.sln", SolutionOf("A.csproj"));
         var result = await BuildScript.RunAsync("pack", copy.Script);
         Assert.True(result.ExitCode == 0, result.Text + result.Error);

@@ -71,8 +71,7 @@ public sealed partial class PackagesTests : IDisposable
         Assert.Equal(
             [
                 "Akka", "Akka.Remote", "Google.Protobuf", "K4os.Compression.LZ4.Streams",
-                "Microsoft.Extensions.Logging",
-                "Microsoft.Extensions.Logging.Abstractions", "Milena.Platform", "Milena.TextFiles", "Snappier",
+                "Microsoft.Extensions.Logging", "Milena.Platform", "Milena.TextFiles", "Snappier",
                 "System.IO.Hashing", "ZstdSharp.Port"
             ],
             DependenciesOf(files["Milena.Client"]).Order(StringComparer.Ordinal));
@@ -174,7 +173,7 @@ public sealed partial class PackagesTests : IDisposable
     {
         using var zip = ZipFile.OpenRead(package);
         return [.. zip.Entries.Where(
-            entry => entry.FullName.StartsWith($"{folder}/net10.0/", StringComparison.Ordinal)
+            entry => entry.FullName.StartsWith($"{folder}/net11.0/", StringComparison.Ordinal)
                 && entry.Name.EndsWith(extension, StringComparison.Ordinal))
             .Select(entry => Path.GetFileNameWithoutExtension(entry.Name))];
     }

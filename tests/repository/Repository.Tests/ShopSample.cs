@@ -42,7 +42,7 @@ internal static class ShopSample
         var address = $"127.0.0.1:{FreePorts.One()}";
         string[] arguments =
             [
-                "bin/Debug/net10.0/Shop.dll",
+                "bin/Debug/net11.0/Shop.dll",
                 $"--urls=http://{address}",
                 $"--Milena:Addresses={cluster}",
                 $"--Registry:Urls=http://{registry}",

@@ -100,7 +100,7 @@ public sealed class NodeProcess : IDisposable
         AppContext.BaseDirectory,
         "../../../../../../src/Node/bin",
         Configuration,
-        "net10.0",
+        "net11.0",
         OperatingSystem.IsWindows() ? "milena.exe" : "milena"));
 
     private static string Configuration =>

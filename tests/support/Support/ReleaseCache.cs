@@ -63,11 +63,15 @@ public static partial class ReleaseCache
             var archive = Path.Combine(sources, "sources.tar");
             ExternalProgram.Run("git", "-C", Checkout.Root, "archive", "--output", archive, commit).EnsureSuccess();
             ExternalProgram.Run("tar", "-xf", archive, "-C", sources).EnsureSuccess();
-            // An advisory that is published after a release must not fail its build.
+            // A release is for .NET 10. It is built and run with today's .NET, whose new warnings and advisories must
+            // not fail it.
+            File.Delete(Path.Combine(sources, "global.json"));
             BuildProject(
                 Path.Combine(sources, "src", "Node"),
                 $"-p:MilenaReadyToRun={(isPrecompiled ? "true" : "false")}",
                 "-p:NuGetAudit=false",
+                "-p:TreatWarningsAsErrors=false",
+                "-p:RollForward=Major",
                 $"-p:SourceRevisionId={commit}");
 
             // The folder gets its name last, so that an interrupted copy is not taken for a release.

@@ -103,7 +103,7 @@ internal sealed class PluginLoadContext(string mainAssemblyPath)
     {
         var runtime =
             Path.GetDirectoryName(Path.TrimEndingDirectorySeparator(RuntimeEnvironment.GetRuntimeDirectory()))!;
-        // The frameworks lie side by side: shared/Microsoft.NETCore.App/10.0.0, shared/Microsoft.AspNetCore.App/10.0.0.
+        // The frameworks lie side by side: shared/Microsoft.NETCore.App/11.0.0, shared/Microsoft.AspNetCore.App/11.0.0.
         var frameworksRoot = Path.GetDirectoryName(runtime)!;
         var platformAssemblies = AppContext.GetData("TRUSTED_PLATFORM_ASSEMBLIES") as string ?? "";
         return platformAssemblies.Split(Path.PathSeparator, StringSplitOptions.RemoveEmptyEntries)

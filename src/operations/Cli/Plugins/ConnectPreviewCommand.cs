@@ -26,7 +26,7 @@ public sealed class ConnectPreviewCommand(PluginHost host) : ConnectCommand(host
         as they would stand in their topics, one line of JSON for each. Nothing is stored, and no broker is needed. A sink's settings are checked, and nothing is written.
 
         {PluginsHelp}
-                             For a connector that is not packed yet: the output folder of its build, such as bin/Release/net10.0
+                             For a connector that is not packed yet: the output folder of its build, such as bin/Release/net11.0
 
         Exit code: 0 the connector works, 1 its settings are wrong, it fails or it drops records, 2 the arguments are wrong.
         """;

@@ -39,7 +39,7 @@ public sealed class CopyLoad(RealCluster cluster, int partitions, Action<Violati
             "Bench.Streams",
             "bin",
             Checkout.Configuration,
-            "net10.0",
+            "net11.0",
             OperatingSystem.IsWindows() ? "bench-streams.exe" : "bench-streams");
 
     /// <summary>Starts the application unless it's already started.</summary>

@@ -340,7 +340,7 @@ public sealed class ClusterPluginTests : IAsyncLifetime
             <package><metadata><id>{id}</id><version>1.0.0</version><authors>Acme</authors><description>Listens.</description></metadata></package>
             """;
         using var zip = ZipFile.Open(Path.Combine(_feed.FullName, $"{id}.1.0.0.nupkg"), ZipArchiveMode.Create);
-        zip.CreateEntryFromFile(assembly, $"lib/net10.0/{Path.GetFileName(assembly)}");
+        zip.CreateEntryFromFile(assembly, $"lib/net11.0/{Path.GetFileName(assembly)}");
         foreach (var (name, content) in new[]
         {
             ($"{id}.nuspec", Encoding.UTF8.GetBytes(description)),

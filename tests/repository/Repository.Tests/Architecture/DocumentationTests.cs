@@ -20,7 +20,7 @@ public sealed class DocumentationTests
                         project.Folder,
                         "bin",
                         Checkout.Configuration,
-                        "net10.0",
+                        "net11.0",
                         $"{project.Namespace}.xml"))).ToList();
         Assert.Contains(SourceProject.Named("Client"), documented);
         var withoutSummary = documented.SelectMany(project => project.Sources)

@@ -29,7 +29,7 @@ public sealed record SourceProject(string Name, IReadOnlyList<string> MayDependO
 
     public string AssemblyName => Name == "Node" ? "milena" : Namespace;
 
-    public string AssemblyFile => Path.Combine(Folder, "bin", Checkout.Configuration, "net10.0", $"{AssemblyName}.dll");
+    public string AssemblyFile => Path.Combine(Folder, "bin", Checkout.Configuration, "net11.0", $"{AssemblyName}.dll");
 
     public IEnumerable<string> Sources => Directory.EnumerateFiles(Folder, "*.cs", SearchOption.AllDirectories)
         .Where(

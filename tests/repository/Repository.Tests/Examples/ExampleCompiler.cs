@@ -62,12 +62,12 @@ internal static class ExampleCompiler
         var assets = ReadAssets(project);
         var cache = assets["packageFolders"]!.AsObject().First().Key;
         var packages =
-            from library in assets["targets"]!["net10.0"]!.AsObject()
+            from library in assets["targets"]!["net11.0"]!.AsObject()
             where (string?)library.Value!["type"] == "package"
             from file in library.Value!["compile"]?.AsObject() ?? []
             where file.Key.EndsWith(".dll", StringComparison.Ordinal)
             select Path.Combine(cache, library.Key.ToLowerInvariant(), file.Key);
-        var built = Directory.GetFiles(Checkout.InProject(project, "bin", Checkout.Configuration, "net10.0"), "*.dll");
+        var built = Directory.GetFiles(Checkout.InProject(project, "bin", Checkout.Configuration, "net11.0"), "*.dll");
         return built.Where(file => Path.GetFileName(file).StartsWith("Milena.", StringComparison.OrdinalIgnoreCase))
             .Concat(packages);
     }

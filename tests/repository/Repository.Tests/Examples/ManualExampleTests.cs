@@ -69,7 +69,7 @@ public sealed partial class ManualExampleTests
     private static string[] ListRestoredLibraries(string package)
     {
         var folder = ExampleCompiler.FindPackage("Repository.Tests", package);
-        return Directory.GetFiles(Path.Combine(folder, "lib", "net10.0"), "*.dll");
+        return Directory.GetFiles(Path.Combine(folder, "lib", "net11.0"), "*.dll");
     }
 
     private static string ReadDeclarations(string page)

@@ -22,7 +22,7 @@ internal static class SchemaTypes
 
             var code = Path.Combine(folder, "code.cs");
             var tool = Checkout.InProject(
-                "Schemas.Build", "bin", Checkout.Configuration, "net10.0", "Milena.Schemas.Build.dll");
+                "Schemas.Build", "bin", Checkout.Configuration, "net11.0", "Milena.Schemas.Build.dll");
             Assert.Equal("", Clients.Run("dotnet", null, [tool, folder, list, "check", code]));
             foreach (var schema in Directory.GetFiles(folder, "*.proto"))
             {

@@ -111,6 +111,6 @@ public sealed class PublicApiTests
             return Path.Combine(replacements, file);
         }
 
-        return Path.Combine(project.Folder, "bin", Checkout.Configuration, "net10.0", file);
+        return Path.Combine(project.Folder, "bin", Checkout.Configuration, "net11.0", file);
     }
 }

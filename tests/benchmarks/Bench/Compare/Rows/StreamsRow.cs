@@ -78,6 +78,6 @@ internal sealed class StreamsRow(string name, string streamsRow) : Row(name)
             $"--warm-up={options.WarmUp.TotalSeconds * WarmUpFactor}",
         ];
         return new(
-            Checkout.InProject("Bench.Streams", "bin", Checkout.Configuration, "net10.0", "bench-streams"), arguments);
+            Checkout.InProject("Bench.Streams", "bin", Checkout.Configuration, "net11.0", "bench-streams"), arguments);
     }
 }
