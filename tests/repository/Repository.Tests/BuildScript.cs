@@ -85,6 +85,8 @@ internal static class BuildScript
         var start = new ProcessStartInfo(program, arguments);
         start.Environment["POWERSHELL_TELEMETRY_OPTOUT"] = "1";
         start.Environment["POWERSHELL_UPDATECHECK"] = "Off";
+        // The tool is built for .NET 10.
+        start.Environment["DOTNET_ROLL_FORWARD"] = "Major";
         var result = await ExternalProgram.RunAsync(start);
         return new Result(
             result.Output.Split(['\r', '\n'], StringSplitOptions.RemoveEmptyEntries), result.Error, result.ExitCode);
@@ -99,7 +101,7 @@ internal static class BuildScript
         var version =
             (string)JsonNode.Parse(System.IO.File.ReadAllText(manifest))!["tools"]!["powershell"]!["version"]!;
         return Path.Combine(
-            cache, "powershell", version, "tools", "net11.0", "any", OperatingSystem.IsWindows() ? "win" : "unix",
+            cache, "powershell", version, "tools", "net10.0", "any", OperatingSystem.IsWindows() ? "win" : "unix",
             "pwsh.dll");
     }
 }

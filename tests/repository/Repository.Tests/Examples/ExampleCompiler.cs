@@ -38,6 +38,7 @@ internal static class ExampleCompiler
 
         var runtime = RuntimeEnvironment.GetRuntimeDirectory();
         var files = Directory.GetFiles(runtime, "System*.dll")
+            .Concat(Directory.GetFiles(runtime, "Microsoft.Extensions.*.dll"))
             .Append(Path.Combine(runtime, "netstandard.dll"))
             .Concat(libraries)
             .Where(file => !file.EndsWith(".Native.dll", StringComparison.Ordinal))

@@ -69,7 +69,8 @@ public sealed partial class ManualExampleTests
     private static string[] ListRestoredLibraries(string package)
     {
         var folder = ExampleCompiler.FindPackage("Repository.Tests", package);
-        return Directory.GetFiles(Path.Combine(folder, "lib", "net11.0"), "*.dll");
+        var framework = Directory.GetDirectories(Path.Combine(folder, "lib")).Single();
+        return Directory.GetFiles(framework, "*.dll");
     }
 
     private static string ReadDeclarations(string page)

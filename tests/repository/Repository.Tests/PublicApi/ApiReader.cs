@@ -68,7 +68,8 @@ internal static class ApiReader
         var types = new List<INamedTypeSymbol>();
         foreach (var member in container.GetMembers().OfType<INamespaceOrTypeSymbol>().Where(IsVisible))
         {
-            if (member is INamedTypeSymbol type)
+            // An extension block is listed by the static methods that implement it.
+            if (member is INamedTypeSymbol { IsExtension: false } type)
             {
                 types.Add(type);
             }
