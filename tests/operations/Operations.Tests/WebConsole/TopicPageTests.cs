@@ -57,10 +57,11 @@ public sealed class TopicPageTests(ConsoleFixture console)
         await Expect(page.GetByRole(AriaRole.Button, new() { Name = "Add a note" })).ToBeVisibleAsync();
 
         // The note loads after the tabs and shifts them. Simulate that shift between mouse down and mouse up.
-        await page.GetByRole(AriaRole.Tab, new() { Name = "Partitions" }).HoverAsync();
-        await page.Mouse.DownAsync();
-        await page.Locator(".topic-note").EvaluateAsync("note => note.style.height = '200px'");
-        await page.Mouse.UpAsync();
+        // Unlike the raw mouse, ClickAsync makes sure that the press hits the tab while the page is still loading.
+        var tab = page.GetByRole(AriaRole.Tab, new() { Name = "Partitions" });
+        await tab.EvaluateAsync(
+            "tab => { tab.onpointerdown = () => document.querySelector('.topic-note').style.height = '200px'; }");
+        await tab.ClickAsync();
         await Expect(page).ToHaveURLAsync(new Regex("tab=partitions$"));
 
         // Click another tab, then click the original tab again before the URL has changed.
