@@ -2,6 +2,7 @@ using System.Globalization;
 using System.Text.Json;
 using System.Text.Json.Serialization;
 using System.Text.Json.Serialization.Metadata;
+using Milena.Platform;
 
 namespace Milena.Client.Sql;
 
@@ -313,7 +314,7 @@ internal static class SqlValues
     private sealed class TimeConverter : JsonConverter<TimeOnly>
     {
         public override TimeOnly Read(ref Utf8JsonReader reader, Type typeToConvert, JsonSerializerOptions options) =>
-            TimeOnly.Parse(reader.GetString()!, CultureInfo.InvariantCulture);
+            TimesOfDay.Parse(reader.GetString()!);
 
         public override void Write(Utf8JsonWriter writer, TimeOnly value, JsonSerializerOptions options) =>
             writer.WriteStringValue(FormatTimeOfDay(value));

@@ -2,6 +2,7 @@ using System.Globalization;
 using System.Numerics;
 using System.Text;
 using Milena.Connect.Api;
+using Milena.Platform;
 
 namespace Milena.Connect.Runtime;
 
@@ -91,8 +92,7 @@ internal sealed class ValueTextReader
 
     private static SchemaAndValue? ParseTimeOfDay(string text)
     {
-        if (!TimeOnly.TryParseExact(
-            text, JavaText.TimeFormat, CultureInfo.InvariantCulture, DateTimeStyles.None, out var time))
+        if (!TimesOfDay.TryParseExact(text, [JavaText.TimeFormat], out var time))
         {
             return null;
         }

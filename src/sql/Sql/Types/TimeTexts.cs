@@ -1,5 +1,6 @@
 using System.Globalization;
 using System.Text.RegularExpressions;
+using Milena.Platform;
 
 namespace Milena.Sql.Types;
 
@@ -67,7 +68,7 @@ internal static partial class TimeTexts
     /// <exception cref="FormatException">The string is not a valid time of day.</exception>
     public static int ParseTime(string text)
     {
-        if (!TimeOnly.TryParseExact(text, TimeFormats, CultureInfo.InvariantCulture, DateTimeStyles.None, out var time))
+        if (!TimesOfDay.TryParseExact(text, TimeFormats, out var time))
         {
             throw new FormatException($"'{text}' is no time such as 12:30:15.");
         }

@@ -2,6 +2,7 @@ using System.Globalization;
 using System.Numerics;
 using System.Text;
 using Milena.Connect.Api;
+using Milena.Platform;
 
 namespace Milena.Connectors.Files;
 
@@ -118,7 +119,7 @@ internal sealed class CellReader(DateNotations dates)
 
     private static bool ReadTime(ReadOnlySpan<byte> cell, out object? value)
     {
-        var isTime = TimeOnly.TryParse(Encoding.UTF8.GetString(cell), CultureInfo.InvariantCulture, out var time);
+        var isTime = TimesOfDay.TryParse(Encoding.UTF8.GetString(cell), out var time);
         value = time;
         return isTime;
     }

@@ -1,6 +1,7 @@
 using System.Globalization;
 using System.Text.RegularExpressions;
 using Milena.Connect.Api;
+using Milena.Platform;
 
 namespace Milena.Connectors.Files;
 
@@ -119,7 +120,7 @@ internal sealed partial class ElfFields
             (LogicalTypes.Date, _) =>
                 DateOnly.TryParseExact(text, "yyyy-MM-dd", culture, DateTimeStyles.None, out var date) ? date : null,
             (LogicalTypes.Time, _) =>
-                TimeOnly.TryParseExact(text, TimeFormats, culture, DateTimeStyles.None, out var time) ? time : null,
+                TimesOfDay.TryParseExact(text, TimeFormats, out var time) ? time : null,
             (_, SchemaType.Float64) =>
                 double.TryParse(text, NumberStyles.Float, culture, out var real) && double.IsFinite(real) ? real : null,
             (_, SchemaType.Int64) =>

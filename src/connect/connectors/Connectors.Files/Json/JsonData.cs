@@ -2,6 +2,7 @@ using System.Globalization;
 using System.Text;
 using System.Text.Json;
 using Milena.Connect.Api;
+using Milena.Platform;
 
 namespace Milena.Connectors.Files;
 
@@ -89,7 +90,7 @@ internal sealed class JsonData(DateNotations dates, RoundedNumbers? rounded = nu
 
         TimeOnly ReadTimeOfDay()
         {
-            if (!TimeOnly.TryParse(json.GetString(), CultureInfo.InvariantCulture, out var time))
+            if (!TimesOfDay.TryParse(json.GetString(), out var time))
             {
                 throw CreateMismatchError();
             }

@@ -1,6 +1,7 @@
 using System.Data.Common;
 using System.Globalization;
 using Microsoft.Data.Sqlite;
+using Milena.Platform;
 using SQLitePCL;
 
 namespace Milena.Connectors.Jdbc;
@@ -146,7 +147,7 @@ internal sealed class SqliteDialect : Dialect
     {
         var text = reader.GetString(ordinal);
         var isEndOfDay = text.TrimEnd('0', ':', '.') == "24";
-        return isEndOfDay ? TimeSpan.FromDays(1) : TimeOnly.Parse(text, CultureInfo.InvariantCulture).ToTimeSpan();
+        return isEndOfDay ? TimeSpan.FromDays(1) : TimesOfDay.Parse(text).ToTimeSpan();
     }
 
     public override string TimeIn(Column column) =>

@@ -3,6 +3,7 @@ using System.Globalization;
 using System.Text;
 using System.Text.RegularExpressions;
 using System.Text.Unicode;
+using Milena.Platform;
 
 namespace Milena.Connectors.Syslog;
 
@@ -184,7 +185,7 @@ internal sealed partial class SyslogParser(TimeZoneInfo zone)
         var day = int.Parse(bsd.Groups["day"].Value, CultureInfo.InvariantCulture);
         var yearText = bsd.Groups["year"].Value;
         var zoneName = bsd.Groups["zone"].Value;
-        if (!TimeOnly.TryParse(bsd.Groups["clock"].Value, CultureInfo.InvariantCulture, out var clock))
+        if (!TimesOfDay.TryParse(bsd.Groups["clock"].Value, out var clock))
         {
             return null;
         }

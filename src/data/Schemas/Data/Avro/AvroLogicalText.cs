@@ -3,6 +3,7 @@ using System.Numerics;
 using System.Text;
 using System.Text.Json;
 using System.Text.RegularExpressions;
+using Milena.Platform;
 
 namespace Milena.Schemas;
 
@@ -112,7 +113,7 @@ internal static partial class AvroLogicalText
     {
         if (IsTimeOfDay(type))
         {
-            if (!TimeOnly.TryParse(text, CultureInfo.InvariantCulture, out var time))
+            if (!TimesOfDay.TryParse(text, out var time))
             {
                 throw new FormatException($"'{originalText}' is no time, such as 18:30.");
             }
