@@ -199,7 +199,8 @@ public sealed partial class HostedConsumerTests(NodeFixture node) : HostTest(nod
             services =>
                 services.AddMilenaClient(Address)
                     .AddMilenaConsumer<string, int>("no such topic!", group: "lost", (_, _, _) => Task.CompletedTask));
-        await host.WaitForShutdownAsync(Deadline);
+        var error = await Assert.ThrowsAsync<ClientException>(() => host.WaitForShutdownAsync(Deadline));
+        Assert.Equal(ErrorCode.InvalidTopicException, error.Code);
         Assert.False(Deadline.IsCancellationRequested, "The host goes on without its consumer.");
     }
 
