@@ -199,7 +199,7 @@ internal static class CompiledAvroHelpers
         var isNanoseconds = ticksPerUnit < 1;
         if (isNanoseconds)
         {
-            return checked((long)(ticks / (decimal)ticksPerUnit));
+            return checked(ticks * TimeSpan.NanosecondsPerTick);
         }
 
         return (long)Math.Floor((decimal)ticks / (long)ticksPerUnit);

@@ -56,6 +56,23 @@ public class SampleDataTests
     }
 
     [Fact]
+    public async Task A_decimal_with_a_large_scale_has_no_binary_error()
+    {
+        const string Schema = """
+            {"type": "record", "name": "offer", "fields": [
+              {"name": "price", "type": {"type": "bytes", "logicalType": "decimal", "precision": 20, "scale": 18,
+                "arg.properties": {"iteration": {"start": 19.99}}}}]}
+            """;
+        await using var source = await FolderSource.Of<DatagenConnector>(
+            ("kafka.topic", "samples"), ("schema.string", Schema), ("max.interval", "0"), ("iterations", "1"))
+            .StartAsync();
+
+        var record = Assert.Single(await source.PollAsync());
+
+        Assert.Equal(19.99m, (decimal)(BigDecimal)((Struct)record.Value!)["price"]!);
+    }
+
+    [Fact]
     public async Task Records_are_generated_from_a_custom_schema()
     {
         const string Schema = """

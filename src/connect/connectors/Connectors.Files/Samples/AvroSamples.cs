@@ -1,3 +1,4 @@
+using System.Globalization;
 using System.Text.Json;
 using Milena.Connect.Api;
 
@@ -248,7 +249,9 @@ internal sealed class AvroSamples
 
         object GenerateDecimal(long index, Random random)
         {
-            var rounded = Math.Round((decimal)generateNumber(index, random), scale);
+            // A cast would keep the double's binary error, and turn 19.99 into 19.989999999999998437.
+            var digits = generateNumber(index, random).ToString("G15", CultureInfo.InvariantCulture);
+            var rounded = Math.Round(decimal.Parse(digits, NumberStyles.Float, CultureInfo.InvariantCulture), scale);
             return ((BigDecimal)rounded).WithScale(scale);
         }
     }

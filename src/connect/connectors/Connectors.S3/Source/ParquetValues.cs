@@ -16,6 +16,7 @@ internal static class ParquetValues
         await using var file = await ParquetReader.CreateAsync(
             content, new ParquetOptions { UseDateOnlyTypeForDates = true, UseBigDecimal = true });
         var row = CreateStructNode(file.Schema.Fields, isOptional: false, definition: 0, repetition: 0);
+        TurnOffScaling(file);
         for (var index = 0; index < file.RowGroupCount; index++)
         {
             using var group = file.OpenRowGroupReader(index);
@@ -28,6 +29,16 @@ internal static class ParquetValues
             {
                 yield return new SchemaAndValue(row.Schema, ReadValue(row));
             }
+        }
+    }
+
+    /// <summary>Makes the library return the stored integers of decimals. Their columns know the scale.</summary>
+    /// <remarks>The library scales INT32 and INT64 by a double, which turns 19.99 into 19.989999.</remarks>
+    private static void TurnOffScaling(ParquetReader file)
+    {
+        foreach (var element in file.Metadata!.Schema.Where(element => element.Scale is not null))
+        {
+            element.Scale = 0;
         }
     }
 
