@@ -28,6 +28,8 @@ internal sealed class SqlServerSettings : ChangeSettings
             ApplicationName = "Milena",
             Pooling = false,
             CommandTimeout = 0,
+            // Vectors of half precision then arrive as text.
+            VectorTypeSupport = SqlVectorTypeSupport.V1,
             // The driver must not connect again by itself: after a failover, the position has to be checked first.
             ConnectRetryCount = 0,
         };

@@ -10,6 +10,9 @@ namespace Milena.Operations.Records;
 /// <summary>Shows CBOR (RFC 8949) as JSON.</summary>
 internal static class CborReader
 {
+    private static readonly CborReaderOptions Options =
+        new() { ConformanceMode = CborConformanceMode.Strict, MaxDepth = PackedReader.MaxDepth };
+
     /// <param name="anyValue">Whether a single number or string is accepted too.</param>
     /// <returns>
     /// Null if the bytes are not one value in CBOR, or have a map whose keys are neither strings nor integers.
@@ -22,7 +25,7 @@ internal static class CborReader
             return null;
         }
 
-        var cbor = new Reader(data, CborConformanceMode.Strict);
+        var cbor = new Reader(data, Options);
         var buffer = new ArrayBufferWriter<byte>();
         try
         {

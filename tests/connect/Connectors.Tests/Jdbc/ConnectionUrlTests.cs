@@ -69,6 +69,15 @@ public class ConnectionUrlTests
     }
 
     [Fact]
+    public void SqlServer_urls_do_not_depend_on_the_defaults_of_the_driver()
+    {
+        var connection = new SqlConnectionStringBuilder(Open("jdbc:sqlserver://asgard;databaseName=demo", out _));
+
+        Assert.False(connection.MultiSubnetFailover);
+        Assert.Equal(SqlVectorTypeSupport.V1, connection.VectorTypeSupport);
+    }
+
+    [Fact]
     public void Sqlite_urls_name_a_file() =>
         Assert.Equal(
             "/data/my shop.db",
@@ -76,6 +85,7 @@ public class ConnectionUrlTests
 
     [Theory]
     [InlineData("Host=asgard;Database=demo", "PostgreSQL at asgard:5432/demo")]
+    [InlineData("Host=asgard;Database=demo;Multiplexing=false", "PostgreSQL at asgard:5432/demo")]
     [InlineData("Server=asgard;Port=3306;Database=demo;User ID=thor", "MySQL at asgard:3306/demo")]
     [InlineData("Server=asgard;Initial Catalog=demo;Encrypt=true", "SQL Server at asgard/demo")]
     [InlineData("Data Source=demo.db", "SQLite in demo.db")]

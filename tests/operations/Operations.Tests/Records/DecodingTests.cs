@@ -43,6 +43,16 @@ public sealed class DecodingTests
         }
     }
 
+    [Theory]
+    [InlineData(PackedReader.MaxDepth, true)]
+    [InlineData(PackedReader.MaxDepth + 1, false)]
+    public void CBOR_is_shown_up_to_the_limit_of_nesting(int depth, bool isShown)
+    {
+        var json = CborReader.ToJson([.. Enumerable.Repeat((byte)0x81, depth), 1], anyValue: true);
+
+        Assert.Equal(isShown ? $"{new string('[', depth)}1{new string(']', depth)}" : null, json);
+    }
+
     [Fact]
     public void Damaged_CBOR_is_refused_or_shown_as_valid_JSON()
     {

@@ -135,7 +135,12 @@ internal sealed class PostgreSqlDialect : Dialect
         return connection;
     }
 
-    public override DbConnectionStringBuilder BuildConnection(string text) => new NpgsqlConnectionStringBuilder(text);
+    public override DbConnectionStringBuilder BuildConnection(string text)
+    {
+        // Stored configurations may turn this off, and Npgsql no longer knows it.
+        var settings = new DbConnectionStringBuilder { ConnectionString = text };
+        return new NpgsqlConnectionStringBuilder(settings.Remove("Multiplexing") ? settings.ConnectionString : text);
+    }
 
     public override void Complete(DbConnectionStringBuilder connection, string? user, string? password)
     {

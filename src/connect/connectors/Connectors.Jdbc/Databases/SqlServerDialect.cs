@@ -60,7 +60,8 @@ internal sealed class SqlServerDialect : Dialect
         var connection = new SqlConnectionStringBuilder
         {
             DataSource = FormatDataSource(url),
-            InitialCatalog = url.Database ?? ""
+            InitialCatalog = url.Database ?? "",
+            MultiSubnetFailover = false,
         };
         foreach (var (property, value) in url.Properties)
         {
@@ -130,6 +131,8 @@ internal sealed class SqlServerDialect : Dialect
         builder.Password = password ?? builder.Password;
         builder.Pooling = false;
         builder.CommandTimeout = 0;
+        // Vectors of half precision then arrive as text.
+        builder.VectorTypeSupport = SqlVectorTypeSupport.V1;
     }
 
     public override string Describe(DbConnectionStringBuilder connection)
