@@ -3,6 +3,7 @@ using System.Text;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;
 using Milena.Client.Hosting;
+using Milena.Model;
 using Milena.Support;
 
 namespace Milena.Client.Tests.HostedServices;
