@@ -1,10 +1,11 @@
 using System.Globalization;
+using System.Text.RegularExpressions;
 
 namespace Milena.Platform;
 
 /// <summary>Parses times of day, and rejects the hour 24.</summary>
 /// <remarks>.NET reads 24:00 as 00:00, which turns the end of a day into its start.</remarks>
-internal static class TimesOfDay
+internal static partial class TimesOfDay
 {
     /// <exception cref="FormatException">The text is no time of day.</exception>
     public static TimeOnly Parse(string text) =>
@@ -18,7 +19,7 @@ internal static class TimesOfDay
         }
 
         // A date may precede the hour.
-        var isEndOfDay = time == TimeOnly.MinValue && text.Contains("24:", StringComparison.Ordinal);
+        var isEndOfDay = time == TimeOnly.MinValue && Hour24().IsMatch(text);
         return !isEndOfDay;
     }
 
@@ -26,4 +27,7 @@ internal static class TimesOfDay
     public static bool TryParseExact(ReadOnlySpan<char> text, string[] formats, out TimeOnly time) =>
         TimeOnly.TryParseExact(text, formats, CultureInfo.InvariantCulture, DateTimeStyles.None, out time)
         && !text.StartsWith("24", StringComparison.Ordinal);
+
+    [GeneratedRegex(@"24\s*:")]
+    private static partial Regex Hour24();
 }

@@ -68,12 +68,16 @@ public class ConnectionUrlTests
                 connection.TrustServerCertificate));
     }
 
-    [Fact]
-    public void SqlServer_urls_do_not_depend_on_the_defaults_of_the_driver()
+    [Theory]
+    [InlineData("jdbc:sqlserver://asgard;databaseName=demo", false)]
+    [InlineData("jdbc:sqlserver://asgard;multiSubnetFailover=true", true)]
+    [InlineData("Server=asgard;Initial Catalog=demo;Failover Partner=midgard", false)]
+    [InlineData("Server=asgard;Initial Catalog=demo;MultiSubnetFailover=true", true)]
+    public void SqlServer_connections_do_not_depend_on_the_defaults_of_the_driver(string url, bool triesAllSubnets)
     {
-        var connection = new SqlConnectionStringBuilder(Open("jdbc:sqlserver://asgard;databaseName=demo", out _));
+        var connection = new SqlConnectionStringBuilder(Open(url, out _));
 
-        Assert.False(connection.MultiSubnetFailover);
+        Assert.Equal(triesAllSubnets, connection.MultiSubnetFailover);
         Assert.Equal(SqlVectorTypeSupport.V1, connection.VectorTypeSupport);
     }
 
@@ -86,6 +90,7 @@ public class ConnectionUrlTests
     [Theory]
     [InlineData("Host=asgard;Database=demo", "PostgreSQL at asgard:5432/demo")]
     [InlineData("Host=asgard;Database=demo;Multiplexing=false", "PostgreSQL at asgard:5432/demo")]
+    [InlineData("Host=asgard;Database=d;Write Coalescing Buffer Threshold Bytes=9", "PostgreSQL at asgard:5432/d")]
     [InlineData("Server=asgard;Port=3306;Database=demo;User ID=thor", "MySQL at asgard:3306/demo")]
     [InlineData("Server=asgard;Initial Catalog=demo;Encrypt=true", "SQL Server at asgard/demo")]
     [InlineData("Data Source=demo.db", "SQLite in demo.db")]

@@ -10,6 +10,7 @@ public sealed class TimesOfDayTests
     [InlineData("24")]
     [InlineData("24:00")]
     [InlineData(" 24:0")]
+    [InlineData("24 :00")]
     [InlineData("24:00:00.000")]
     [InlineData("2026-01-31T24:00:00")]
     public void The_end_of_a_day_is_not_read_as_its_start(string text)

@@ -7,6 +7,9 @@ namespace Milena.Connectors.Jdbc;
 
 internal sealed class PostgreSqlDialect : Dialect
 {
+    private static readonly string[] MultiplexingKeys =
+        ["Multiplexing", "Write Coalescing Buffer Threshold Bytes", "WriteCoalescingBufferThresholdBytes"];
+
     /// <summary>The longest connection timeout that Npgsql accepts.</summary>
     private const int MaxTimeoutSeconds = 1024;
 
@@ -137,9 +140,10 @@ internal sealed class PostgreSqlDialect : Dialect
 
     public override DbConnectionStringBuilder BuildConnection(string text)
     {
-        // Stored configurations may turn this off, and Npgsql no longer knows it.
+        // Stored configurations may have settings of multiplexing, which Npgsql no longer knows.
         var settings = new DbConnectionStringBuilder { ConnectionString = text };
-        return new NpgsqlConnectionStringBuilder(settings.Remove("Multiplexing") ? settings.ConnectionString : text);
+        var removedCount = MultiplexingKeys.Count(settings.Remove);
+        return new NpgsqlConnectionStringBuilder(removedCount > 0 ? settings.ConnectionString : text);
     }
 
     public override void Complete(DbConnectionStringBuilder connection, string? user, string? password)

@@ -60,8 +60,7 @@ internal sealed class SqlServerDialect : Dialect
         var connection = new SqlConnectionStringBuilder
         {
             DataSource = FormatDataSource(url),
-            InitialCatalog = url.Database ?? "",
-            MultiSubnetFailover = false,
+            InitialCatalog = url.Database ?? ""
         };
         foreach (var (property, value) in url.Properties)
         {
@@ -131,6 +130,8 @@ internal sealed class SqlServerDialect : Dialect
         builder.Password = password ?? builder.Password;
         builder.Pooling = false;
         builder.CommandTimeout = 0;
+        // The driver's default is true, which a failover partner does not allow.
+        builder.MultiSubnetFailover &= builder.ShouldSerialize("Multi Subnet Failover");
         // Vectors of half precision then arrive as text.
         builder.VectorTypeSupport = SqlVectorTypeSupport.V1;
     }
