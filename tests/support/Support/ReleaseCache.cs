@@ -5,7 +5,7 @@ namespace Milena.Support;
 
 /// <summary>Builds the releases in <c>docs/reference/releases.md</c>.</summary>
 /// <remarks>
-/// Each is built once, and kept as <c>milena-COMMIT</c> in the folder MILENA_RELEASES, or else beside the tests.
+/// Each is built once for each version of .NET, and kept in the folder MILENA_RELEASES, or else beside the tests.
 /// </remarks>
 public static partial class ReleaseCache
 {
@@ -20,7 +20,7 @@ public static partial class ReleaseCache
     /// <returns>The folder of the release's program, or null in a clone without its commit.</returns>
     public static string? FindOrBuild(string version) => FindOrBuild(version, isPrecompiled: false);
 
-    /// <summary>For benchmarks: compiled ahead of time, and kept as <c>milena-COMMIT-precompiled</c>.</summary>
+    /// <summary>For benchmarks: compiled ahead of time.</summary>
     /// <returns>The folder of the release's program, or null in a clone without its commit.</returns>
     public static string? FindOrBuildPrecompiled(string version) => FindOrBuild(version, isPrecompiled: true);
 
@@ -40,7 +40,8 @@ public static partial class ReleaseCache
     private static string? FindOrBuild(string version, bool isPrecompiled)
     {
         var commit = Commits[version];
-        var cached = Path.Combine(Cache, isPrecompiled ? $"milena-{commit}-precompiled" : $"milena-{commit}");
+        var name = $"milena-{commit}-net{Environment.Version.Major}";
+        var cached = Path.Combine(Cache, isPrecompiled ? $"{name}-precompiled" : name);
         if (Directory.Exists(cached))
         {
             return cached;
