@@ -8,8 +8,15 @@ namespace Milena.Platform;
 internal static partial class TimesOfDay
 {
     /// <exception cref="FormatException">The text is no time of day.</exception>
-    public static TimeOnly Parse(string text) =>
-        TryParse(text, out var time) ? time : throw new FormatException($"'{text}' is no time of day such as 12:30.");
+    public static TimeOnly Parse(string text)
+    {
+        if (!TryParse(text, out var time))
+        {
+            throw new FormatException($"'{text}' is no time of day such as 12:30.");
+        }
+
+        return time;
+    }
 
     public static bool TryParse(ReadOnlySpan<char> text, out TimeOnly time)
     {

@@ -140,10 +140,19 @@ internal sealed class PostgreSqlDialect : Dialect
 
     public override DbConnectionStringBuilder BuildConnection(string text)
     {
-        // Stored configurations may have settings of multiplexing, which Npgsql no longer knows.
+        // Stored configurations may have settings of multiplexing, which Npgsql rejects.
         var settings = new DbConnectionStringBuilder { ConnectionString = text };
-        var removedCount = MultiplexingKeys.Count(settings.Remove);
-        return new NpgsqlConnectionStringBuilder(removedCount > 0 ? settings.ConnectionString : text);
+        if (!Array.Exists(MultiplexingKeys, settings.ContainsKey))
+        {
+            return new NpgsqlConnectionStringBuilder(text);
+        }
+
+        foreach (var key in MultiplexingKeys)
+        {
+            settings.Remove(key);
+        }
+
+        return new NpgsqlConnectionStringBuilder(settings.ConnectionString);
     }
 
     public override void Complete(DbConnectionStringBuilder connection, string? user, string? password)

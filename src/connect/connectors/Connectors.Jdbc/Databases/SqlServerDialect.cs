@@ -130,8 +130,12 @@ internal sealed class SqlServerDialect : Dialect
         builder.Password = password ?? builder.Password;
         builder.Pooling = false;
         builder.CommandTimeout = 0;
-        // The driver's default is true, which a failover partner does not allow.
-        builder.MultiSubnetFailover &= builder.ShouldSerialize("Multi Subnet Failover");
+        if (!builder.ShouldSerialize("Multi Subnet Failover"))
+        {
+            // The driver's default is true, which a failover partner does not allow.
+            builder.MultiSubnetFailover = false;
+        }
+
         // Vectors of half precision then arrive as text.
         builder.VectorTypeSupport = SqlVectorTypeSupport.V1;
     }
