@@ -91,6 +91,7 @@ public class ConnectionUrlTests
     [InlineData("Host=asgard;Database=demo", "PostgreSQL at asgard:5432/demo")]
     [InlineData("Host=asgard;Database=demo;Multiplexing=false", "PostgreSQL at asgard:5432/demo")]
     [InlineData("Host=asgard;Database=d;Write Coalescing Buffer Threshold Bytes=9", "PostgreSQL at asgard:5432/d")]
+    [InlineData("Host=h;Database=d;Multiplexing=false;WriteCoalescingBufferThresholdBytes=9", "PostgreSQL at h:5432/d")]
     [InlineData("Server=asgard;Port=3306;Database=demo;User ID=thor", "MySQL at asgard:3306/demo")]
     [InlineData("Server=asgard;Initial Catalog=demo;Encrypt=true", "SQL Server at asgard/demo")]
     [InlineData("Data Source=demo.db", "SQLite in demo.db")]

@@ -20,6 +20,10 @@ public sealed class TimesOfDayTests
         Assert.Throws<FormatException>(() => TimesOfDay.Parse(text));
     }
 
+    [Fact]
+    public void A_24_in_the_date_is_not_taken_for_the_hour() =>
+        Assert.Equal(TimeOnly.MinValue, TimesOfDay.Parse("2024-01-24T00:00:00"));
+
     [Theory]
     [InlineData("00:00", 0, 0, 0)]
     [InlineData("00:24:00", 0, 24, 0)]
