@@ -58,6 +58,15 @@ internal sealed class DirectoryCheckpoints(LogEnvironment environment, string di
         }
     }
 
+    /// <summary>Undoes <see cref="KeepEntries"/> for one partition, from the next write on.</summary>
+    public void ReleaseEntries(TopicPartition partition)
+    {
+        lock (_writeLock)
+        {
+            _keptPartitions.Remove(partition);
+        }
+    }
+
     /// <summary>
     /// Writes the recovery point file if it was missing or damaged. Call it when the logs are loaded: from then on, a
     /// log without an entry has nothing durable yet.

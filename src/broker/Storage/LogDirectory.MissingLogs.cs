@@ -1,3 +1,4 @@
+using System.Collections.Concurrent;
 using System.Collections.Immutable;
 using Milena.Model;
 using Milena.Platform;
@@ -7,6 +8,9 @@ namespace Milena.Storage;
 // The logs whose folders are gone. Only the checkpoints show where they ended, until new logs have stored that.
 public sealed partial class LogDirectory
 {
+    /// <summary>The missing logs that a shortage has kept from being replaced.</summary>
+    private readonly ConcurrentDictionary<TopicPartition, LostLog> _postponedReplacements = new();
+
     /// <summary>
     /// The partitions that had a checkpoint entry but no folder when the logs were loaded, with their checkpointed end
     /// offsets. After a crash, this may include partitions that had just been deleted.
@@ -27,14 +31,14 @@ public sealed partial class LogDirectory
         GuardDiskAccess(() =>
         {
             RunInParallel(
-                topicIds, SyncingThreads, entry => ReplaceMissingLog(entry.Key, entry.Value, settings(entry.Key)));
+                topicIds, SyncingThreads, entry => ReplaceOrPostpone(entry.Key, entry.Value, settings(entry.Key)));
             var newLogs = topicIds.Keys.Where(_logs.ContainsKey).Select(partition => _logs[partition]).ToList();
             if (newLogs.Count > 0)
             {
                 _environment.Disk.SyncFolder(FullPath);
             }
 
-            _checkpoints.KeepEntries(topicIds.Keys.Where(partition => !_logs.ContainsKey(partition)));
+            _checkpoints.KeepEntries(_postponedReplacements.Keys);
             try
             {
                 newLogs.ForEach(LowerCheckpoints);
@@ -46,6 +50,51 @@ public sealed partial class LogDirectory
             }
         });
 
+    /// <summary>Finds a log that a shortage has kept <see cref="ReplaceMissingLogs"/> from replacing.</summary>
+    public LostLog? FindPostponedReplacement(TopicPartition partition, Guid topicId) =>
+        _postponedReplacements.TryGetValue(partition, out var lost) && lost.TopicId == topicId ? lost : null;
+
+    /// <summary>Lets the checkpoints drop a lost log, because it is replaced or no longer needed.</summary>
+    public void EndPostponedReplacement(TopicPartition partition)
+    {
+        if (_postponedReplacements.TryRemove(partition, out _))
+        {
+            _checkpoints.ReleaseEntries(partition);
+        }
+    }
+
+    /// <summary>Whether the partition has a folder here, with or without an open log.</summary>
+    public bool HasFolder(TopicPartition partition) =>
+        GuardDiskAccess(() => _environment.Disk.FolderExists(ChooseFolder(partition)));
+
+    /// <summary>
+    /// Makes up for a postponed replacement of this or another directory. After a shortage, it may be called again.
+    /// </summary>
+    /// <param name="partition">Must have no folder here.</param>
+    /// <returns>The new log, which may be <see cref="Log.IsInterrupted"/>.</returns>
+    public Log ReplaceLostLog(TopicPartition partition, LostLog lost, LogSettings settings)
+    {
+        var log = CreateReplacement(partition, lost, settings, syncsNames: true);
+        try
+        {
+            GuardDiskAccess(() => _checkpoints.RemoveStaleEntries(partition));
+        }
+        catch (LogIOException error) when (error.IsShortage())
+        {
+            // Some entries may be gone, so the folder must stay. Its reopening lowers the others.
+            log.Interrupt(error);
+        }
+        catch (LogIOException)
+        {
+            log.Dispose();
+            throw;
+        }
+
+        // Register the log last: it must take no records while the old entries exist.
+        RegisterLog(log);
+        return log;
+    }
+
     private void FindMissingLogs(FolderScan scan)
     {
         MissingLogs = _checkpoints.KnownEndOffsets.ExceptBy(scan.Partitions.Keys, entry => entry.Key).ToDictionary();
@@ -53,38 +102,69 @@ public sealed partial class LogDirectory
         _checkpoints.KeepEntries(MissingLogs.Keys);
     }
 
-    private void ReplaceMissingLog(TopicPartition partition, Guid topicId, LogSettings settings)
+    private void ReplaceOrPostpone(TopicPartition partition, Guid topicId, LogSettings settings)
     {
-        string? folder = null;
-        Log? log = null;
+        var recovery = _checkpoints.GetRecoveryState(partition, cleanShutdown: false);
+        var lost = new LostLog(topicId, MissingLogs[partition], recovery);
         try
         {
-            folder = CreateFolder(partition);
-            var recovery = _checkpoints.GetRecoveryState(partition, cleanShutdown: false);
-            log = Log.Open(folder, settings, _environment, recovery);
-            RegisterLog(log);
-            log.BindNewLogToTopic(topicId, _topicIds);
-            log.MarkIncomplete(MissingLogs[partition]);
+            RegisterLog(CreateReplacement(partition, lost, settings, syncsNames: false));
         }
         catch (LogIOException error) when (error.IsShortage())
         {
-            // The other partitions must not wait. This one's replica creates the log later, and reports the shortage.
-            _logs.TryRemove(partition, out _);
-            log?.Dispose();
-            if (folder is not null)
-            {
-                GuardDiskAccess(() => _folders.Delete(partition, folder));
-            }
+            // The other partitions must not wait. This one's replica tries again, and reports the shortage.
+            _postponedReplacements[partition] = lost;
         }
     }
 
-    private string CreateFolder(TopicPartition partition) => GuardDiskAccess(() =>
+    /// <summary>Creates an empty log that has stored the lost log's offsets. A shortage removes it again.</summary>
+    /// <param name="syncsNames">True if the checkpoints are about to drop the partition.</param>
+    private Log CreateReplacement(TopicPartition partition, LostLog lost, LogSettings settings, bool syncsNames)
+    {
+        var folder = GuardDiskAccess(() => CreateFolder(partition));
+        Log? log = null;
+        try
+        {
+            log = Log.Open(folder, settings, _environment, lost.Recovery);
+            log.BindNewLogToTopic(lost.TopicId, _topicIds);
+            log.MarkIncomplete(lost.EndOffset);
+            if (syncsNames)
+            {
+                // If all records were deleted before the loss, only the first segment's name has the end offset.
+                GuardDiskAccess(() => _environment.Disk.SyncFolder(folder));
+                GuardDiskAccess(() => _environment.Disk.SyncFolder(FullPath));
+            }
+
+            return log;
+        }
+        catch (LogIOException error)
+        {
+            log?.Dispose();
+            if (error.IsShortage())
+            {
+                GuardDiskAccess(() => _folders.Delete(partition, folder));
+            }
+
+            throw;
+        }
+    }
+
+    private string CreateFolder(TopicPartition partition)
     {
         lock (_openLock)
         {
-            var folder = _folders.ChoosePath(partition);
+            var folder = ChooseFolder(partition);
             _environment.Disk.CreateFolder(folder);
             return folder;
         }
-    });
+    }
+
+    private string ChooseFolder(TopicPartition partition)
+    {
+        lock (_openLock)
+        {
+            ObjectDisposedException.ThrowIf(_checkpoints.IsClosed, this);
+            return _folders.ChoosePath(partition);
+        }
+    }
 }

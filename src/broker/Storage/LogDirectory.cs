@@ -246,8 +246,7 @@ public sealed partial class LogDirectory : IDisposable
                     return existingLog;
                 }
 
-                ObjectDisposedException.ThrowIf(_checkpoints.IsClosed, this);
-                var folder = _folders.ChoosePath(topicPartition);
+                var folder = ChooseFolder(topicPartition);
                 Log log;
                 if (_environment.Disk.FolderExists(folder))
                 {

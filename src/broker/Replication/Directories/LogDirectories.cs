@@ -160,7 +160,9 @@ public sealed class LogDirectories(IThreadFactory threads) : IDiskErrorSink, IDi
             }
 
             var directoryId = _preferredDirectories.TryRemove(partition, out var preferred) ? preferred : wanted;
-            return CreateLog(partition, topicId, settings, directoryId, cordoned);
+            var log = CreateLog(partition, topicId, settings, directoryId, cordoned);
+            EndPostponedReplacement(partition, topicId);
+            return log;
         }
     }
 
@@ -184,6 +186,7 @@ public sealed class LogDirectories(IThreadFactory threads) : IDiskErrorSink, IDi
     /// </summary>
     public void Delete(TopicPartition partition, Guid topicId)
     {
+        EndPostponedReplacement(partition, topicId);
         if (Find(partition, topicId) is not { } log)
         {
             return;
@@ -278,6 +281,12 @@ public sealed class LogDirectories(IThreadFactory threads) : IDiskErrorSink, IDi
                 lock (_placementLock)
                 {
                     chosen = ChooseDirectory(wanted, cordoned);
+                    // An operator may have put the lost folder back.
+                    if (FindPostponedReplacement(partition, topicId) is { } lost && !chosen.HasFolder(partition))
+                    {
+                        return chosen.ReplaceLostLog(partition, lost, settings);
+                    }
+
                     log = chosen.OpenLog(partition, settings, syncsName: false);
                 }
 
@@ -294,6 +303,21 @@ public sealed class LogDirectories(IThreadFactory threads) : IDiskErrorSink, IDi
             catch (LogIOException) when (chosen is not null && IsOffline(chosen.FullPath))
             {
                 // The next iteration chooses among the directories that still work.
+            }
+        }
+    }
+
+    private LostLog? FindPostponedReplacement(TopicPartition partition, Guid topicId) => _all
+        .Select(directory => directory.FindPostponedReplacement(partition, topicId))
+        .FirstOrDefault(lost => lost is not null);
+
+    private void EndPostponedReplacement(TopicPartition partition, Guid topicId)
+    {
+        foreach (var directory in _all)
+        {
+            if (directory.FindPostponedReplacement(partition, topicId) is not null)
+            {
+                directory.EndPostponedReplacement(partition);
             }
         }
     }

@@ -48,19 +48,94 @@ public sealed class MissingLogTests
     public async Task A_lost_folder_that_a_full_disk_cannot_replace_delays_only_its_own_partition(string unwritable)
     {
         await using var cluster = await StopAndDeleteFolderAsync();
-        cluster.DiskOf(1).Fault = (operation, path) =>
-        {
-            if (operation == DiskOperation.Write && path.Contains(unwritable, StringComparison.Ordinal))
-            {
-                throw DiskErrors.NoSpace();
-            }
-        };
+        FailWrites(cluster.DiskOf(1), unwritable);
 
         var node = cluster.StartNode(1);
         await cluster.WaitUntilInSyncAsync(new TopicPartition(TestCluster.Topic, 0));
         Assert.Empty(node.Host.LogDirectories.Failures);
         cluster.DiskOf(1).Fault = null;
 
+        Assert.Equal(5, (await cluster.AppendAsync(Single, Batches.Plain())).BaseOffset);
+    }
+
+    [Fact]
+    public async Task A_restart_while_a_full_disk_cannot_replace_a_lost_folder_does_not_forget_where_its_log_ended()
+    {
+        await using var cluster = await StopAndDeleteFolderAsync();
+        var failedWrites = FailWrites(cluster.DiskOf(1), Single.ToString());
+        cluster.StartNode(1);
+        // The first is the start's attempt, and the second the replica's.
+        await failedWrites.WhenCountAsync(2);
+        await cluster.StopAsync(1);
+        cluster.DiskOf(1).Fault = null;
+
+        var node = cluster.StartNode(1);
+
+        Assert.Equal(5, (await cluster.AppendAsync(Single, Batches.Plain())).BaseOffset);
+        Assert.True(Assert.Single(node.Host.Repairs.Damage).IsLost);
+    }
+
+    [Fact]
+    public async Task A_folder_that_is_put_back_while_a_full_disk_cannot_replace_it_keeps_its_records()
+    {
+        await using var cluster = await StartWithFiveRecordsAsync();
+        var (disk, rescued) = (cluster.DiskOf(1), Path.GetFullPath("/rescued"));
+        await cluster.StopAsync(1);
+        disk.MoveFolder(FolderOf(Single), rescued);
+        var failedWrites = FailWrites(disk, Single.ToString());
+        // No replica runs yet, so no retry has a folder with this name.
+        cluster.Loaded = () => disk.MoveFolder(rescued, FolderOf(Single));
+
+        var node = cluster.StartNode(1);
+        await failedWrites.WhenCountAsync(2);
+        disk.Fault = null;
+
+        Assert.Equal(5, (await cluster.AppendAsync(Single, Batches.Plain())).BaseOffset);
+        Assert.Equal(0, node.Find(Single)!.Log.LogStartOffset);
+        Assert.Empty(node.Host.Repairs.Damage);
+    }
+
+    [Theory]
+    [InlineData(0)]
+    [InlineData(5)]
+    public async Task A_crash_at_any_step_of_a_postponed_replacement_does_not_forget_where_the_lost_log_ended(
+        long logStartOffset)
+    {
+        await using var cluster = await StartWithFiveRecordsAsync();
+        cluster.Nodes[1].Find(Single)!.Log.AdvanceLogStartOffset(logStartOffset);
+        await cluster.StopAsync(1);
+        cluster.DiskOf(1).DeleteFolder(FolderOf(Single));
+        FailWrites(cluster.DiskOf(1), Single.ToString());
+        var node = cluster.StartNode(1);
+
+        var crashedDisks = await CopyDiskAtEachStepAsync(cluster, () => node, [Single]);
+
+        await AssertNoOffsetIsReusedAsync(cluster, crashedDisks, [Single]);
+    }
+
+    [Fact]
+    public async Task A_lost_folder_that_is_replaced_in_another_directory_knows_which_records_were_committed()
+    {
+        TestNode? startingNode = null;
+        await using var cluster = TestCluster.Start(prepare: node => startingNode = node, directories: 2);
+        cluster.Controller.CreateTopic(Single.Topic, 1, [1]);
+        await cluster.AppendAsync(Single, Batches.Plain(5));
+        var lost = cluster.Nodes[1].Find(Single)!.Log;
+        await cluster.StopAsync(1);
+        cluster.DiskOf(1).DeleteFolder(lost.Folder);
+        FailWrites(cluster.DiskOf(1), lost.Folder);
+        HashSet<string> fullDirectories = [Path.GetDirectoryName(lost.Folder)!];
+        var hasLostCommittedEnd = false;
+        cluster.Loaded = () =>
+        {
+            var directories = startingNode!.Host.LogDirectories;
+            var replacement = directories.Open(Single, lost.TopicId!.Value, lost.Settings, Guid.Empty, fullDirectories);
+            hasLostCommittedEnd = replacement.HasLostCommittedEnd;
+        };
+
+        cluster.StartNode(1);
+
+        Assert.True(hasLostCommittedEnd);
         Assert.Equal(5, (await cluster.AppendAsync(Single, Batches.Plain())).BaseOffset);
     }
 
@@ -123,8 +198,74 @@ public sealed class MissingLogTests
         // A log that ends early makes the start rewrite the checkpoints.
         cluster.DiskOf(1).DeleteFile(LogFiles.Path(FolderOf(shortened), 0, LogFiles.LogSuffix));
 
-        var crashedDisks = await CopyDiskAtEachStepOfStartAsync(cluster, partitions);
+        var crashedDisks = await CopyDiskAtEachStepAsync(cluster, () => cluster.StartNode(1), partitions);
 
+        await AssertNoOffsetIsReusedAsync(cluster, crashedDisks, partitions);
+    }
+
+    [Theory]
+    [InlineData(false, false, 1)]
+    [InlineData(true, false, 1)]
+    [InlineData(false, true, 1)]
+    [InlineData(true, true, 1)]
+    [InlineData(false, true, 2)]
+    public async Task Committed_offsets_are_not_reused_if_all_replicas_have_lost_their_folder(
+        bool restartsTwice, bool areDisksFull, int directories)
+    {
+        var partition = new TopicPartition("replicated", 0);
+        await using var cluster = TestCluster.Start(directories: directories);
+        cluster.Controller.CreateTopic(partition.Topic, 1, TestCluster.Ids);
+        await cluster.WaitUntilInSyncAsync(partition);
+        await cluster.AppendAsync(partition, Batches.Plain(5));
+        await cluster.WhenAsync(
+            "all replicas know that the records are committed",
+            () => cluster.Nodes.Values.All(node => node.Find(partition)!.HighWatermark == 5));
+        foreach (var id in TestCluster.Ids)
+        {
+            var folder = cluster.Nodes[id].Find(partition)!.Log.Folder;
+            await cluster.StopAsync(id);
+            cluster.DiskOf(id).DeleteFolder(folder);
+            if (areDisksFull)
+            {
+                FailWrites(cluster.DiskOf(id), folder);
+            }
+        }
+
+        foreach (var id in restartsTwice ? TestCluster.Ids : [])
+        {
+            cluster.StartNode(id);
+            await cluster.StopAsync(id);
+        }
+
+        Array.ForEach(TestCluster.Ids, id => cluster.StartNode(id));
+        Array.ForEach(TestCluster.Ids, id => cluster.DiskOf(id).Fault = null);
+
+        Assert.Equal(5, (await cluster.AppendAsync(partition, Batches.Plain())).BaseOffset);
+        Assert.Contains(
+            cluster.Nodes.Values.SelectMany(node => node.Host.Repairs.Damage),
+            damage => damage is { IsLost: true, Range: { From: 0, To: 5 } });
+    }
+
+    /// <summary>Fails the writes to all paths that contain a text, as on a full disk.</summary>
+    /// <returns>The paths whose writes have failed.</returns>
+    private static Recorded<string> FailWrites(FaultyDisk disk, string unwritable)
+    {
+        var failedWrites = new Recorded<string>();
+        disk.Fault = (operation, path) =>
+        {
+            if (operation == DiskOperation.Write && path.Contains(unwritable, StringComparison.Ordinal))
+            {
+                failedWrites.Add(path);
+                throw DiskErrors.NoSpace();
+            }
+        };
+        return failedWrites;
+    }
+
+    /// <summary>Starts broker 1 from each disk, whose partitions once had five records.</summary>
+    private static async Task AssertNoOffsetIsReusedAsync(
+        TestCluster cluster, FaultyDisk[] crashedDisks, TopicPartition[] partitions)
+    {
         Assert.NotEmpty(crashedDisks);
         foreach (var (step, disk) in crashedDisks.Index())
         {
@@ -140,42 +281,10 @@ public sealed class MissingLogTests
         }
     }
 
-    [Theory]
-    [InlineData(false)]
-    [InlineData(true)]
-    public async Task Committed_offsets_are_not_reused_if_all_replicas_have_lost_their_folder(bool restartsTwice)
-    {
-        var partition = new TopicPartition("replicated", 0);
-        await using var cluster = TestCluster.Start();
-        cluster.Controller.CreateTopic(partition.Topic, 1, TestCluster.Ids);
-        await cluster.WaitUntilInSyncAsync(partition);
-        await cluster.AppendAsync(partition, Batches.Plain(5));
-        await cluster.WhenAsync(
-            "all replicas know that the records are committed",
-            () => cluster.Nodes.Values.All(node => node.Find(partition)!.HighWatermark == 5));
-        foreach (var id in TestCluster.Ids)
-        {
-            await cluster.StopAsync(id);
-            cluster.DiskOf(id).DeleteFolder(FolderOf(partition));
-        }
-
-        foreach (var id in restartsTwice ? TestCluster.Ids : [])
-        {
-            cluster.StartNode(id);
-            await cluster.StopAsync(id);
-        }
-
-        Array.ForEach(TestCluster.Ids, id => cluster.StartNode(id));
-
-        Assert.Equal(5, (await cluster.AppendAsync(partition, Batches.Plain())).BaseOffset);
-        Assert.Contains(
-            cluster.Nodes.Values.SelectMany(node => node.Host.Repairs.Damage),
-            damage => damage is { IsLost: true, Range: { From: 0, To: 5 } });
-    }
-
     /// <summary>Runs broker 1 until it leads the partitions, and returns what crashes could have left.</summary>
-    private static async Task<FaultyDisk[]> CopyDiskAtEachStepOfStartAsync(
-        TestCluster cluster, TopicPartition[] partitions)
+    /// <param name="getNode">Called once the disk is watched. It may start the broker.</param>
+    private static async Task<FaultyDisk[]> CopyDiskAtEachStepAsync(
+        TestCluster cluster, Func<TestNode> getNode, TopicPartition[] partitions)
     {
         var disk = cluster.DiskOf(1);
         var copies = new ConcurrentQueue<FaultyDisk>();
@@ -186,7 +295,7 @@ public sealed class MissingLogTests
                 copies.Enqueue(disk.CopyAfterCrash(new Random(copies.Count)));
             }
         };
-        var node = cluster.StartNode(1);
+        var node = getNode();
         await cluster.WhenAsync(
             "broker 1 leads", () => partitions.All(partition => node.Find(partition)?.Leadership.IsLeader == true));
         disk.Fault = null;
@@ -196,11 +305,17 @@ public sealed class MissingLogTests
 
     private static string FolderOf(TopicPartition partition) => Path.Combine(DataPath, partition.ToString());
 
-    private static async Task<TestCluster> StopAndDeleteFolderAsync()
+    private static async Task<TestCluster> StartWithFiveRecordsAsync()
     {
         var cluster = TestCluster.Start();
         cluster.Controller.CreateTopic(Single.Topic, 1, [1]);
         await cluster.AppendAsync(Single, Batches.Plain(5));
+        return cluster;
+    }
+
+    private static async Task<TestCluster> StopAndDeleteFolderAsync()
+    {
+        var cluster = await StartWithFiveRecordsAsync();
         await cluster.StopAsync(1);
         cluster.DiskOf(1).DeleteFolder(FolderOf(Single));
         return cluster;
