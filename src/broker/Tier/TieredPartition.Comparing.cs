@@ -210,23 +210,55 @@ public sealed partial class TieredPartition
         return copiedTo;
     }
 
-    /// <summary>Whether the log and the store have different records at an offset.</summary>
-    /// <returns>False also if one of them has none there, or cannot read them.</returns>
+    /// <summary>
+    /// Whether the log and the store have different records at an offset. If the store cannot read its records there,
+    /// the last readable ones before them decide. Each damaged chunk on the way is read once.
+    /// </summary>
+    /// <returns>False also if the log and the store have no such records to compare.</returns>
     private async Task<bool> HasOtherBatchAsync(Log log, long offset, CancellationToken cancellation)
     {
-        if (offset < log.LogStartOffset || ReadLocalHeader(log, offset) is not { } local || !IsOriginal(local, offset))
+        while (offset >= log.LogStartOffset && Map.Find(offset) is { } part)
         {
-            return false;
+            if (ReadLocalHeader(log, offset) is not { } local || !IsOriginal(local, offset))
+            {
+                return false;
+            }
+
+            if (await ReadStoredHeaderAsync(offset, cancellation).ConfigureAwait(false) is { } stored)
+            {
+                return IsOtherBatch(local, stored, offset);
+            }
+
+            var damageStart = await FindDamageStartAsync(part, offset, cancellation).ConfigureAwait(false);
+            offset = damageStart - 1;
         }
 
-        var stored = await ReadStoredHeaderAsync(offset, cancellation).ConfigureAwait(false);
-        if (stored is not { } other || other.BaseOffset > offset)
+        return false;
+    }
+
+    private static bool IsOtherBatch(RecordBatchHeader local, RecordBatchHeader stored, long offset)
+    {
+        if (stored.BaseOffset > offset)
         {
             return false;
         }
 
         // A changed batch keeps its leader epoch.
-        return IsOriginal(other, offset) ? !IsSameBatch(local, other) : other.LeaderEpoch != local.LeaderEpoch;
+        return IsOriginal(stored, offset) ? !IsSameBatch(local, stored) : stored.LeaderEpoch != local.LeaderEpoch;
+    }
+
+    /// <summary>The first offset of the chunk that cannot be read, or of the part if its index cannot either.</summary>
+    private async Task<long> FindDamageStartAsync(TierPart part, long offset, CancellationToken cancellation)
+    {
+        try
+        {
+            var index = await ReadIndexAsync(part.Object, cancellation).ConfigureAwait(false);
+            return Math.Clamp(index.Chunks[index.Find(offset)].FirstOffset, part.From, offset);
+        }
+        catch (Exception e) when (e is InvalidDataException or FileNotFoundException)
+        {
+            return part.From;
+        }
     }
 
     /// <summary>Whether a batch holds the offset, and no repair or earlier compaction has changed it.</summary>

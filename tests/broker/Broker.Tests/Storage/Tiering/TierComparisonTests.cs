@@ -168,6 +168,37 @@ public sealed class TierComparisonTests
         Assert.Equal(0, tier.GetDeletableEndOffset(restored));
     }
 
+    [Theory]
+    [InlineData(".log", 10, null)]
+    [InlineData(".log", 77, 0L)]
+    [InlineData(".index", 10, null)]
+    [InlineData(".index", 77, 0L)]
+    public async Task The_objects_before_a_damaged_one_show_whether_a_log_has_reused_epochs(
+        string suffix, int valueBytes, long? conflict)
+    {
+        await CopyAsync(CreateLog(epoch: 1, batches: 5), leaderEpoch: 1);
+        DamageLastObject(suffix);
+
+        var tier = await OpenAsync(CreateLog(epoch: 1, batches: 7, valueBytes), leaderEpoch: 2);
+
+        Assert.Equal(conflict, tier.ConflictOffset);
+    }
+
+    [Theory]
+    [InlineData(0, null)]
+    [InlineData(1, 0L)]
+    public async Task The_chunks_before_damaged_ones_show_whether_a_log_reused_epochs(int addedBytes, long? conflict)
+    {
+        const int valueBytes = TierIndex.ChunkBytes * 2 / 3;
+        await CopyAsync(CreateSegment(batches: 4, valueBytes), leaderEpoch: 1);
+        var records = _store.Objects.Single(stored => stored.Key.EndsWith(".log", StringComparison.Ordinal)).Value;
+        records.AsSpan(records.Length / 3).Clear();
+
+        var tier = await OpenAsync(CreateSegment(batches: 4, valueBytes + addedBytes), leaderEpoch: 2);
+
+        Assert.Equal(conflict, tier.ConflictOffset);
+    }
+
     [Fact]
     public async Task A_batch_that_only_one_replica_has_emptied_is_no_conflict()
     {
@@ -378,6 +409,19 @@ public sealed class TierComparisonTests
             fixture.Log.Roll();
         }
 
+        return fixture.Log;
+    }
+
+    /// <summary>A log of epoch 1 with all records in one sealed segment.</summary>
+    private static Log CreateSegment(int batches, int valueBytes)
+    {
+        var fixture = new LogFixture(Settings);
+        for (var i = 0; i < batches; i++)
+        {
+            fixture.Append(Batches.Plain(valueBytes: valueBytes), 1);
+        }
+
+        fixture.Log.Roll();
         return fixture.Log;
     }
 
