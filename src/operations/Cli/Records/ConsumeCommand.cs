@@ -93,6 +93,8 @@ internal static class ConsumeCommand
                 session.Output.IsJson,
                 session.Get(valuesOnly),
                 keepsBytes: !session.Has(valueFormat));
+            var hasStart = session.Has(from) || session.Get(last) is not null;
+            var follows = session.Get(follow) || !hasStart;
             try
             {
                 if (session.Get(last) is not null)
@@ -107,7 +109,6 @@ internal static class ConsumeCommand
                 }
                 else
                 {
-                    var follows = session.Get(follow) || !session.Has(from);
                     await foreach (var record in reader.StreamAsync(query, follows, session.Stopped)
                         .ConfigureAwait(false))
                     {
@@ -119,9 +120,9 @@ internal static class ConsumeCommand
             {
                 throw new CommandException(e.Message);
             }
-            catch (OperationCanceledException) when (session.Stopped.IsCancellationRequested)
+            catch (OperationCanceledException) when (follows && session.IsStopped)
             {
-                // Ctrl+C is the normal way to end the command.
+                // Ctrl+C is the normal way to stop following. A read with an end is incomplete, so it fails.
             }
 
             ThrowIfIncomplete(output.DamagedBatches, undecoded.Report());

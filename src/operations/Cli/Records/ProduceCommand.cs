@@ -103,18 +103,8 @@ internal static class ProduceCommand
                 }
             }
 
-            try
+            async Task SendRecordsAsync()
             {
-                // Validate a whole file before sending anything, so that the user can fix an error and run the command
-                // again without producing duplicates.
-                if (input is { CanReread: true })
-                {
-                    foreach (var _ in EncodeRecords())
-                    {
-                        session.Stopped.ThrowIfCancellationRequested();
-                    }
-                }
-
                 foreach (var (keyBytes, valueBytes) in EncodeRecords())
                 {
                     await sent.AddAsync(
@@ -127,6 +117,22 @@ internal static class ProduceCommand
                         break;
                     }
                 }
+            }
+
+            try
+            {
+                // Validate a whole file before sending anything, so that the user can fix an error and run the command
+                // again without producing duplicates.
+                if (input is { CanReread: true })
+                {
+                    foreach (var _ in EncodeRecords())
+                    {
+                        session.Stopped.ThrowIfCancellationRequested();
+                    }
+                }
+
+                // Nothing can cancel a read of the keyboard or a pipe, so Ctrl+C must not wait for the next line.
+                await Task.Run(SendRecordsAsync).WaitAsync(session.Stopped).ConfigureAwait(false);
             }
             catch (FormatException e) when (!isSingleRecord && e.InnerException is JsonException json)
             {
