@@ -31,7 +31,7 @@ public sealed partial class LogDirectory
         GuardDiskAccess(() =>
         {
             RunInParallel(
-                topicIds, SyncingThreads, entry => ReplaceOrPostpone(entry.Key, entry.Value, settings(entry.Key)));
+                topicIds, SyncingThreads, entry => ReplaceMissingLog(entry.Key, entry.Value, settings(entry.Key)));
             var newLogs = topicIds.Keys.Where(_logs.ContainsKey).Select(partition => _logs[partition]).ToList();
             if (newLogs.Count > 0)
             {
@@ -39,27 +39,22 @@ public sealed partial class LogDirectory
             }
 
             _checkpoints.KeepEntries(_postponedReplacements.Keys);
-            try
-            {
-                newLogs.ForEach(LowerCheckpoints);
-            }
-            catch (LogIOException error) when (error.IsShortage())
-            {
-                // The other partitions must not wait. These logs take no records until a reopening has lowered them.
-                newLogs.ForEach(log => log.Interrupt(error));
-            }
+            LowerCheckpointsOrInterrupt(newLogs);
         });
 
     /// <summary>Finds a log that a shortage has kept <see cref="ReplaceMissingLogs"/> from replacing.</summary>
     public LostLog? FindPostponedReplacement(TopicPartition partition, Guid topicId) =>
         _postponedReplacements.TryGetValue(partition, out var lost) && lost.TopicId == topicId ? lost : null;
 
-    /// <summary>Lets the checkpoints drop a lost log, because it is replaced or no longer needed.</summary>
+    /// <summary>Lets the checkpoints drop a lost log, because it is replaced, put back or deleted.</summary>
     public void EndPostponedReplacement(TopicPartition partition)
     {
-        if (_postponedReplacements.TryRemove(partition, out _))
+        _postponedReplacements.TryRemove(partition, out _);
+        _checkpoints.ReleaseEntries(partition);
+        // A folder that was put back may be an older copy.
+        if (_logs.TryGetValue(partition, out var log))
         {
-            _checkpoints.ReleaseEntries(partition);
+            LowerCheckpointsOrInterrupt([log]);
         }
     }
 
@@ -68,11 +63,11 @@ public sealed partial class LogDirectory
         GuardDiskAccess(() => _environment.Disk.FolderExists(ChooseFolder(partition)));
 
     /// <summary>
-    /// Makes up for a postponed replacement of this or another directory. After a shortage, it may be called again.
+    /// Retries a replacement that this or a failed directory has postponed. After a shortage, it may be called again.
     /// </summary>
     /// <param name="partition">Must have no folder here.</param>
     /// <returns>The new log, which may be <see cref="Log.IsInterrupted"/>.</returns>
-    public Log ReplaceLostLog(TopicPartition partition, LostLog lost, LogSettings settings)
+    public Log RetryReplacement(TopicPartition partition, LostLog lost, LogSettings settings)
     {
         var log = CreateReplacement(partition, lost, settings, syncsNames: true);
         try
@@ -95,6 +90,19 @@ public sealed partial class LogDirectory
         return log;
     }
 
+    private void LowerCheckpointsOrInterrupt(List<Log> logs)
+    {
+        try
+        {
+            logs.ForEach(LowerCheckpoints);
+        }
+        catch (LogIOException error) when (error.IsShortage())
+        {
+            // The other partitions must not wait. These logs take no records until a reopening has lowered them.
+            logs.ForEach(log => log.Interrupt(error));
+        }
+    }
+
     private void FindMissingLogs(FolderScan scan)
     {
         MissingLogs = _checkpoints.KnownEndOffsets.ExceptBy(scan.Partitions.Keys, entry => entry.Key).ToDictionary();
@@ -102,7 +110,7 @@ public sealed partial class LogDirectory
         _checkpoints.KeepEntries(MissingLogs.Keys);
     }
 
-    private void ReplaceOrPostpone(TopicPartition partition, Guid topicId, LogSettings settings)
+    private void ReplaceMissingLog(TopicPartition partition, Guid topicId, LogSettings settings)
     {
         var recovery = _checkpoints.GetRecoveryState(partition, cleanShutdown: false);
         var lost = new LostLog(topicId, MissingLogs[partition], recovery);
@@ -118,7 +126,7 @@ public sealed partial class LogDirectory
     }
 
     /// <summary>Creates an empty log that has stored the lost log's offsets. A shortage removes it again.</summary>
-    /// <param name="syncsNames">True if the checkpoints are about to drop the partition.</param>
+    /// <param name="syncsNames">Whether to make the names of the folder and of its files durable.</param>
     private Log CreateReplacement(TopicPartition partition, LostLog lost, LogSettings settings, bool syncsNames)
     {
         var folder = GuardDiskAccess(() => CreateFolder(partition));

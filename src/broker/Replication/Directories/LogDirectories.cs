@@ -121,7 +121,8 @@ public sealed class LogDirectories(IThreadFactory threads) : IDiskErrorSink, IDi
 
     /// <summary>
     /// Returns the log of a topic's partition, and creates it if no directory has it. A new log goes to the wanted
-    /// directory; if that is unknown or offline, to the directory with the fewest logs.
+    /// directory; if that is unknown or offline, to the directory with the fewest logs. A log that replaces a lost
+    /// folder stays in that folder's directory.
     /// </summary>
     /// <remarks>
     /// A log that belongs to another topic with the same name is set aside. No replica writes it: a running node
@@ -280,11 +281,11 @@ public sealed class LogDirectories(IThreadFactory threads) : IDiskErrorSink, IDi
                 Log log;
                 lock (_placementLock)
                 {
-                    chosen = ChooseDirectory(wanted, cordoned);
+                    chosen = FindDirectoryOfLostLog(partition, topicId) ?? ChooseDirectory(wanted, cordoned);
                     // An operator may have put the lost folder back.
                     if (FindPostponedReplacement(partition, topicId) is { } lost && !chosen.HasFolder(partition))
                     {
-                        return chosen.ReplaceLostLog(partition, lost, settings);
+                        return chosen.RetryReplacement(partition, lost, settings);
                     }
 
                     log = chosen.OpenLog(partition, settings, syncsName: false);
@@ -306,6 +307,14 @@ public sealed class LogDirectories(IThreadFactory threads) : IDiskErrorSink, IDi
             }
         }
     }
+
+    /// <summary>
+    /// A lost log waits for its directory while that is online: in another one, a crash could leave an empty folder
+    /// that no checkpoint describes.
+    /// </summary>
+    private LogDirectory? FindDirectoryOfLostLog(TopicPartition partition, Guid topicId) => _all
+        .Where(directory => !IsOffline(directory.FullPath))
+        .FirstOrDefault(directory => directory.FindPostponedReplacement(partition, topicId) is not null);
 
     private LostLog? FindPostponedReplacement(TopicPartition partition, Guid topicId) => _all
         .Select(directory => directory.FindPostponedReplacement(partition, topicId))

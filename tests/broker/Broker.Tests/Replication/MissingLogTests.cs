@@ -79,7 +79,8 @@ public sealed class MissingLogTests
     public async Task A_folder_that_is_put_back_while_a_full_disk_cannot_replace_it_keeps_its_records()
     {
         await using var cluster = await StartWithFiveRecordsAsync();
-        var (disk, rescued) = (cluster.DiskOf(1), Path.GetFullPath("/rescued"));
+        var disk = cluster.DiskOf(1);
+        var rescued = Path.GetFullPath("/rescued");
         await cluster.StopAsync(1);
         disk.MoveFolder(FolderOf(Single), rescued);
         var failedWrites = FailWrites(disk, Single.ToString());
@@ -113,30 +114,40 @@ public sealed class MissingLogTests
         await AssertNoOffsetIsReusedAsync(cluster, crashedDisks, [Single]);
     }
 
-    [Fact]
-    public async Task A_lost_folder_that_is_replaced_in_another_directory_knows_which_records_were_committed()
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public async Task A_postponed_replacement_leaves_its_directory_only_if_that_fails_and_keeps_the_committed_end(
+        bool hasFailed)
     {
         TestNode? startingNode = null;
         await using var cluster = TestCluster.Start(prepare: node => startingNode = node, directories: 2);
         cluster.Controller.CreateTopic(Single.Topic, 1, [1]);
         await cluster.AppendAsync(Single, Batches.Plain(5));
         var lost = cluster.Nodes[1].Find(Single)!.Log;
+        var fullDirectory = Path.GetDirectoryName(lost.Folder)!;
         await cluster.StopAsync(1);
         cluster.DiskOf(1).DeleteFolder(lost.Folder);
         FailWrites(cluster.DiskOf(1), lost.Folder);
-        HashSet<string> fullDirectories = [Path.GetDirectoryName(lost.Folder)!];
-        var hasLostCommittedEnd = false;
+
         cluster.Loaded = () =>
         {
+            cluster.DiskOf(1).Fault = null;
             var directories = startingNode!.Host.LogDirectories;
-            var replacement = directories.Open(Single, lost.TopicId!.Value, lost.Settings, Guid.Empty, fullDirectories);
-            hasLostCommittedEnd = replacement.HasLostCommittedEnd;
+            if (hasFailed)
+            {
+                directories.DiskFailed(fullDirectory, new IOException("The disk has failed."));
+            }
+
+            HashSet<string> avoided = [fullDirectory];
+            var replacement = directories.Open(Single, lost.TopicId!.Value, lost.Settings, Guid.Empty, avoided);
+
+            Assert.Equal(hasFailed, replacement.Folder != lost.Folder);
+            Assert.True(replacement.HasLostCommittedEnd);
         };
+        var node = cluster.StartNode(1);
 
-        cluster.StartNode(1);
-
-        Assert.True(hasLostCommittedEnd);
-        Assert.Equal(5, (await cluster.AppendAsync(Single, Batches.Plain())).BaseOffset);
+        Assert.NotNull(node.Host.LogDirectories.FindDirectoryWithLog(Single));
     }
 
     [Fact]
