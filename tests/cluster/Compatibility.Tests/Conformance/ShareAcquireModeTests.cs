@@ -48,14 +48,21 @@ public sealed class ShareAcquireModeTests : IDisposable
             "--node-id", $"{index + 1}", "--cluster-listen", members[index], "--join", string.Join(',', members),
             "--set", "group.share.min.heartbeat.interval.ms=300", "--set", "group.share.heartbeat.interval.ms=300");
         await Task.WhenAll(_nodes.Select((_, index) => Task.Run(() => StartNode(index))));
-        Wait.Until(() => ReadMetadata().Brokers.Count == _nodes.Length, expected: "all brokers are registered");
+        Wait.Until(
+            () => TryReadMetadata()?.Brokers.Count == _nodes.Length,
+            () => _nodes[0].Output,
+            "all brokers are registered");
     }
 
-    private MetadataResponse ReadMetadata()
+    private MetadataResponse ReadMetadata() =>
+        TryReadMetadata() ?? throw new IOException($"The node closed the connection. Its log:\n{_nodes[0].Output}");
+
+    /// <returns>Null if the node closes the connection, as it can while the cluster forms.</returns>
+    private MetadataResponse? TryReadMetadata()
     {
         using var wire = new WireClient("127.0.0.1", _nodes[0].Port);
         var request = new MetadataRequest { Topics = [new() { Name = Topic }], AllowAutoTopicCreation = false };
-        return (MetadataResponse)wire.Ask(ApiKey.Metadata, 12, request)!;
+        return (MetadataResponse?)wire.Ask(ApiKey.Metadata, 12, request);
     }
 
     /// <returns>The partition and offset of each delivery.</returns>
