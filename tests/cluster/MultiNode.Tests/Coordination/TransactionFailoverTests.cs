@@ -13,6 +13,8 @@ public sealed class TransactionFailoverTests
     private const string Topic = "orders";
     private const int Partitions = 3;
 
+    private static readonly int[] NodeIds = [1, 2, 3];
+
     private static readonly string[] Settings =
     [
         "--set", "transaction.abort.timed.out.transaction.cleanup.interval.ms=1000",
@@ -36,7 +38,7 @@ public sealed class TransactionFailoverTests
         using var stopping = new CancellationTokenSource();
         var committed = new Recorded<int>();
         var writing = Task.Run(() => WriteUntil(cluster, committed, stopping.Token));
-        foreach (var id in (int[])[1, 2, 3])
+        foreach (var id in NodeIds)
         {
             await WaitForMoreCommitsAsync();
             await cluster[id].KillAsync();
@@ -53,9 +55,30 @@ public sealed class TransactionFailoverTests
 
         async Task WaitForMoreCommitsAsync()
         {
-            await await Task.WhenAny(writing, committed.WhenCountAsync(committed.Count + 5));
+            var target = committed.Count + 5;
+            var moreCommits = Wait.WhenAsync(
+                committed.NextChange,
+                () => committed.Count >= target,
+                () => string.Join('\n', NodeIds.Select(id => DescribeNode(cluster, id))));
+            await await Task.WhenAny(writing, moreCommits);
             Assert.False(writing.IsCompleted);
         }
+    }
+
+    /// <summary>Tells a cluster that has stalled from a producer that has.</summary>
+    private static string DescribeNode(InProcessCluster cluster, int id)
+    {
+        var node = cluster[id];
+        if (node.Ended.IsCompletedSuccessfully)
+        {
+            return $"Node {id} has ended: {node.Ended.Result.Reason}";
+        }
+
+        var partitions =
+            from topic in node.Metadata.Current.TopicsById.Values
+            from partition in topic.Partitions
+            select $"{topic.Name} (leader {partition.Leader}, ISR {string.Join(',', partition.Isr)})";
+        return $"Node {id} knows {string.Join(", ", partitions)}";
     }
 
     /// <summary>
