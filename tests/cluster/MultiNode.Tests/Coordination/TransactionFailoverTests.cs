@@ -1,4 +1,5 @@
 using Confluent.Kafka;
+using Milena.Host;
 using Milena.Support;
 using Milena.Support.Nodes;
 
@@ -21,10 +22,15 @@ public sealed class TransactionFailoverTests
         "--set", "transaction.state.log.num.partitions=1", "--set", "offsets.topic.num.partitions=1",
     ];
 
+    /// <summary>Nodes keep their ports. Otherwise the producer may know no address of a running node.</summary>
+    private readonly Dictionary<int, int> _ports = NodeIds.ToDictionary(id => id, _ => FreePorts.One());
+
     [Fact]
     public async Task Each_transaction_is_read_once_in_all_partitions_or_in_none()
     {
-        await using var cluster = await InProcessCluster.StartedAsync(3, Settings);
+        await using var cluster = new InProcessCluster(NodeIds);
+        var nodes = await Task.WhenAll(NodeIds.Select(id => StartNodeAsync(cluster, id)));
+        await Task.WhenAll(nodes.Select(node => node.WhenBrokersAreAsync(NodeIds)));
         var created = cluster.CreateTopic(
             1,
             new()
@@ -65,6 +71,9 @@ public sealed class TransactionFailoverTests
         }
     }
 
+    private Task<MilenaNode> StartNodeAsync(InProcessCluster cluster, int id) =>
+        cluster.StartAsync(id, more: [.. Settings, "--listen", $"127.0.0.1:{_ports[id]}"]);
+
     /// <summary>Tells a cluster that has stalled from a producer that has.</summary>
     private static string DescribeNode(InProcessCluster cluster, int id)
     {
@@ -85,9 +94,9 @@ public sealed class TransactionFailoverTests
     /// Starts a node and waits until all replicas are in sync. If the node exits to request a restart, starts it
     /// again, as a service manager would.
     /// </summary>
-    private static async Task StartAgainAsync(InProcessCluster cluster, int id)
+    private async Task StartAgainAsync(InProcessCluster cluster, int id)
     {
-        var node = await cluster.StartAsync(id, more: Settings);
+        var node = await StartNodeAsync(cluster, id);
         var other = (id % 3) + 1;
         await cluster.WhenAsync(
             () => node.Ended.IsCompleted
@@ -110,7 +119,6 @@ public sealed class TransactionFailoverTests
             {
                 try
                 {
-                    // Restarted nodes listen on new ports, so read the bootstrap servers again.
                     producer ??= StartProducer(cluster.BootstrapServers);
                     producer.BeginTransaction();
                     for (var partition = 0; partition < Partitions; partition++)
