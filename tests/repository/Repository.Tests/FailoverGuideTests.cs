@@ -24,7 +24,8 @@ public sealed class FailoverGuideTests
         target.RunUntil(FindStep("drill first"), @"billing\s+preorders\s+0\s+50\s+50\s");
         source.Node.Kill();
         target.Run(FindStep("mirror failover first"));
-        target.RunUntil(FindStep("status first | grep"), @"(?s)preorders\s+switched.*refunds\s+switched");
+        target.RunUntil(FindStep("status first | sed"), @"(?s)preorders\s+switched.*refunds\s+switched");
+        Assert.Matches(@"preorders\s+0\s+50\s+150\s", target.Run(FindStep("group describe billing")));
 
         source.Node.Start([.. NodeProcess.SmallCoordinators]);
         source.Run("seq 151 153 | milena produce preorders");

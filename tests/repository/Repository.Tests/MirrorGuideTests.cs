@@ -86,7 +86,8 @@ public sealed class MirrorGuideTests
             () => Run(secondSite, "milena doctor || true").Contains("The mirror first", StringComparison.Ordinal),
             () => "an alert");
         Assert.Matches(@"preorders\s+0\s+151\s", RunGuideBlock(secondSite, "mirror failover first"));
-        secondSite.RunUntil(TakeBlock(secondSite, "status first | grep"), @"(?s)preorders\s+switched.*refunds");
+        secondSite.RunUntil(TakeBlock(secondSite, "status first | sed"), @"(?s)preorders\s+switched.*refunds");
+        Assert.Matches(@"preorders\s+0\s+50\s+151\s", RunGuideBlock(secondSite, "group describe billing"));
         Assert.Equal(Lines(51, 100) + "the first order here\nat the second site\n", Run(secondSite, """
             echo 'at the second site' | kafka-console-producer.sh --bootstrap-server milena:9092 --topic preorders
             kafka-console-consumer.sh --bootstrap-server milena:9092 --topic preorders --group billing --max-messages 102
