@@ -193,6 +193,17 @@ public sealed record BackupPartition(
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
     internal bool HasGap { get; init; }
 
+    /// <summary>
+    /// The offset from which the runs have read every offset. Older backups know only that this holds from their start.
+    /// </summary>
+    [JsonInclude]
+    internal long? CompleteFrom { get => field ?? Start; init; }
+
+    /// <summary>The last record in the files; null if there is none, and in older backups.</summary>
+    [JsonInclude]
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
+    internal RecordFingerprint? LastRecord { get; init; }
+
     /// <summary>The offsets of both consumer groups and share groups.</summary>
     internal IEnumerable<GroupPlace> Places =>
         Groups.Select(group => new GroupPlace(group.Key, IsShare: false, group.Value.Offset, group.Value.Note))

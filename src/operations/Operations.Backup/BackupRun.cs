@@ -1,3 +1,4 @@
+using System.Collections.Concurrent;
 using Milena.Client;
 
 namespace Milena.Operations.Backup;
@@ -22,6 +23,8 @@ internal sealed class BackupRun(
     /// <summary>Bounds the search for a moment in a cluster that creates topics all the time.</summary>
     private const int MaxListings = 3;
 
+    private const int MaxConcurrentChecks = 8;
+
     private readonly AdminClient _admin = client.Admin;
     private readonly ILookup<string, BackupTopic> _saved =
         (previous?.AllGenerations ?? []).ToLookup(topic => topic.Name);
@@ -42,8 +45,9 @@ internal sealed class BackupRun(
         {
             var moment = await FindMomentAsync(isWanted, cancellation).ConfigureAwait(false);
             var wait = new TransactionWait(_admin, moment);
+            var conflicts = await FindConflictsAsync(moment, cancellation).ConfigureAwait(false);
             // Purges come sooner than compaction.
-            var byIsVolatile = PrepareTopics(moment)
+            var byIsVolatile = PrepareTopics(moment, conflicts)
                 .OrderByDescending(topic => topic.Entry.IsPurgedByOwner)
                 .ToLookup(topic => topic.IsVolatile);
             var copies = await CopyUpToAsync(moment, byIsVolatile[true], wait, cancellation).ConfigureAwait(false);
@@ -74,8 +78,34 @@ internal sealed class BackupRun(
             BackupMoment.ReadAsync(_admin, topics, previous?.Topics ?? [], cancellation);
     }
 
+    /// <returns>For each topic that does not continue its newest copy, the reason.</returns>
+    private async Task<IReadOnlyDictionary<string, string>> FindConflictsAsync(
+        BackupMoment moment, CancellationToken cancellation)
+    {
+        var conflicts = new ConcurrentDictionary<string, string>();
+        var topics = moment.Topics.Where(topic => !topic.IsRestoring && !_abandoned.Contains(topic.Name))
+            .Where(moment.HasOffsets);
+        var parallelism =
+            new ParallelOptions { MaxDegreeOfParallelism = MaxConcurrentChecks, CancellationToken = cancellation };
+        await Parallel.ForEachAsync(topics, parallelism, async (topic, stop) =>
+        {
+            var newest = _copied.GetValueOrDefault(topic.Name) ?? _saved[topic.Name].MaxBy(saved => saved.Generation);
+            if (newest is null)
+            {
+                return;
+            }
+
+            var check = new ContinuityCheck(client, topic, moment);
+            if (await check.FindConflictAsync(newest, stop).ConfigureAwait(false) is { } conflict)
+            {
+                conflicts[topic.Name] = conflict;
+            }
+        }).ConfigureAwait(false);
+        return conflicts;
+    }
+
     /// <returns>The topics of the moment that can be copied.</returns>
-    private List<SourceTopic> PrepareTopics(BackupMoment moment)
+    private List<SourceTopic> PrepareTopics(BackupMoment moment, IReadOnlyDictionary<string, string> conflicts)
     {
         var spellings = moment.Topics.Select(topic => topic.Name)
             .Union(_saved.Select(generations => generations.Key))
@@ -92,11 +122,11 @@ internal sealed class BackupRun(
             {
                 AbandonDeletedTopic(topic.Name);
             }
-            else if (!_copied.TryGetValue(topic.Name, out var copied))
+            else if (!_copied.ContainsKey(topic.Name))
             {
-                BeginTopic(topic, moment, spellings[topic.Name].Count());
+                BeginTopic(topic, moment, conflicts.GetValueOrDefault(topic.Name), spellings[topic.Name].Count());
             }
-            else if (TopicBaseline.FindConflict(copied, topic, moment) is { } conflict)
+            else if (conflicts.TryGetValue(topic.Name, out var conflict))
             {
                 _abandoned.Add(topic.Name);
                 report.Warnings.Add($"During the run, the topic '{topic.Name}' {conflict}. The next run copies it.");
@@ -106,9 +136,9 @@ internal sealed class BackupRun(
         return [.. moment.Topics.Where(topic => !_abandoned.Contains(topic.Name))];
     }
 
-    private void BeginTopic(SourceTopic topic, BackupMoment moment, int spellings)
+    private void BeginTopic(SourceTopic topic, BackupMoment moment, string? conflict, int spellings)
     {
-        var baseline = TopicBaseline.Choose(topic, moment, _saved[topic.Name]);
+        var baseline = TopicBaseline.Choose(topic, moment, _saved[topic.Name], conflict);
         if (!_begun.ContainsKey(topic.Name))
         {
             report.TotalOffsets += new TopicCopy(_admin, topic, moment, baseline.Partitions).NewOffsets;
@@ -128,7 +158,7 @@ internal sealed class BackupRun(
             var saved = _copied.GetValueOrDefault(topic.Name)?.Partitions ?? baseline.Partitions;
             var copy = new TopicCopy(_admin, topic, moment, saved);
             var isCopied = await new TopicDeletionWatch(_admin, topic.Entry)
-                .TryCopyAsync(stop => copy.CopyRecordsAsync(copier, wait, stop), cancellation)
+                .TryCopyAsync(CopyAndCheckAsync, cancellation)
                 .ConfigureAwait(false);
             if (isCopied)
             {
@@ -138,6 +168,16 @@ internal sealed class BackupRun(
             else
             {
                 AbandonDeletedTopic(topic.Name);
+            }
+
+            async Task CopyAndCheckAsync(CancellationToken stop)
+            {
+                await copy.CopyRecordsAsync(copier, wait, stop).ConfigureAwait(false);
+                if (copy.NewOffsets > 0)
+                {
+                    var check = new ContinuityCheck(client, topic, moment);
+                    await check.ThrowIfReplacedAsync(saved, stop).ConfigureAwait(false);
+                }
             }
         }
 

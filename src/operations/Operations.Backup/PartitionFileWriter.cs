@@ -24,6 +24,7 @@ internal sealed class PartitionFileWriter(Func<long, IBackupFile> create, long f
     private readonly List<BackupFile> _completedFiles = [];
     private IBackupFile? _file;
     private RecordBatchBuilder? _batch;
+    private ConsumedRecord<byte[], byte[]>? _lastRecord;
     private long _fileFirstOffset = first;
     private long _nextOffset;
     private long _fileRecords;
@@ -50,7 +51,12 @@ internal sealed class PartitionFileWriter(Func<long, IBackupFile> create, long f
             .Add(record.Timestamp.ToUnixTimeMilliseconds(), record.Key, record.Value, record.Headers);
         _nextOffset = record.Offset + 1;
         _fileRecords++;
+        _lastRecord = record;
     }
+
+    /// <returns>Null if no record was added.</returns>
+    public RecordFingerprint? IdentifyLastRecord() =>
+        _lastRecord is null ? null : RecordFingerprint.Create(_lastRecord);
 
     /// <returns>The written files; empty if no record was added.</returns>
     public async Task<IReadOnlyList<BackupFile>> CompleteAsync(CancellationToken cancellation)

@@ -49,7 +49,12 @@ internal sealed class RecordCopier(
                 var files = await writers[number].CompleteAsync(stop).ConfigureAwait(false);
                 var added = files.Select(file => file with { Copy = copyNumber, HasHashedFolder = IsHashed(number) });
                 var partition = partitions[number];
-                partitions[number] = partition with { End = ranges[number].To, Files = [.. partition.Files, .. added] };
+                partitions[number] = partition with
+                {
+                    End = ranges[number].To,
+                    Files = [.. partition.Files, .. added],
+                    LastRecord = writers[number].IdentifyLastRecord() ?? partition.LastRecord,
+                };
             }).ConfigureAwait(false);
         }
         finally
@@ -77,7 +82,7 @@ internal sealed class RecordCopier(
             if (raw.IsDeleted)
             {
                 var start = Math.Min(record.Offset + raw.DeletedOffsets, ranges[number].To);
-                partitions[number] = partitions[number] with { Start = start, HasGap = true };
+                partitions[number] = partitions[number] with { Start = start, CompleteFrom = start, HasGap = true };
                 ReportDeletion(damage!, raw.DeletedOffsets);
                 continue;
             }

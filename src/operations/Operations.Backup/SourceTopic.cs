@@ -42,6 +42,9 @@ internal sealed class SourceTopic
 
     public bool IsCompacted => _settings["cleanup.policy"].Value?.Contains("compact", StringComparison.Ordinal) is true;
 
+    public bool IsTiered =>
+        bool.TryParse(_settings.GetValueOrDefault("remote.storage.enable")?.Value, out var isEnabled) && isEnabled;
+
     /// <summary>Whether work that is done after the backup's moment can remove records from before it.</summary>
     public bool IsVolatile => IsCompacted || Entry.IsPurgedByOwner;
 

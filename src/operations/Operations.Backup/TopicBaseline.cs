@@ -9,7 +9,9 @@ internal sealed record TopicBaseline(IReadOnlyList<BackupPartition> Partitions, 
     public string? Conflict { get; private init; }
 
     /// <param name="generations">The saved generations of the topic.</param>
-    public static TopicBaseline Choose(SourceTopic topic, BackupMoment moment, IEnumerable<BackupTopic> generations)
+    /// <param name="conflict">Why the topic does not continue the newest one; null if it does.</param>
+    public static TopicBaseline Choose(
+        SourceTopic topic, BackupMoment moment, IEnumerable<BackupTopic> generations, string? conflict)
     {
         if (generations.OrderBy(saved => saved.Generation).ToArray() is not [.. var earlier, var newest])
         {
@@ -17,7 +19,7 @@ internal sealed record TopicBaseline(IReadOnlyList<BackupPartition> Partitions, 
         }
 
         var copyNumber = Math.Max(FindLastCopyNumber([newest]), FindLastCopyNumber(earlier) + 1);
-        if (FindConflict(newest, topic, moment) is { } conflict)
+        if (conflict is not null)
         {
             return new TopicBaseline([], newest.Generation + 1, copyNumber + 1) { Conflict = conflict };
         }
@@ -25,36 +27,15 @@ internal sealed record TopicBaseline(IReadOnlyList<BackupPartition> Partitions, 
         if (topic.MayHaveRemovedTombstones(newest.Time))
         {
             var withoutRecords = newest.Partitions.Select(
-                (partition, number) => partition with { End = moment.Starts[topic.Partitions[number]], Files = [] });
+                (partition, number) => RemoveRecords(partition, moment.Starts[topic.Partitions[number]]));
             return new TopicBaseline([.. withoutRecords], newest.Generation, copyNumber + 1);
         }
 
         return new TopicBaseline(newest.Partitions, newest.Generation, copyNumber);
     }
 
-    /// <returns>Why the topic does not continue its saved copy; null if it does.</returns>
-    public static string? FindConflict(BackupTopic saved, SourceTopic topic, BackupMoment moment)
-    {
-        if (saved.Id != topic.Entry.Id || saved.Partitions.Count > topic.Partitions.Count)
-        {
-            return "was deleted and created again";
-        }
-
-        var history = topic.Entry.History;
-        var savedHistory = saved.History;
-        foreach (var (number, partition) in saved.Partitions.Index())
-        {
-            var divergence = saved.HiddenSettings is null
-                ? history.InferDivergence(number, isBeyondEnd: false, saved.Time)
-                : history.FindDivergence(number, savedHistory.GetVersion(number));
-            if (divergence < partition.End || moment.Ends[topic.Partitions[number]] < partition.End)
-            {
-                return $"has lost records of its partition {number} that the backup holds";
-            }
-        }
-
-        return null;
-    }
+    private static BackupPartition RemoveRecords(BackupPartition partition, long start) =>
+        partition with { End = start, Files = [], CompleteFrom = start, LastRecord = null };
 
     /// <returns>-1 if the topics have no files.</returns>
     private static int FindLastCopyNumber(IEnumerable<BackupTopic> topics) =>

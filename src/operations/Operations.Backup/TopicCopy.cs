@@ -75,8 +75,12 @@ internal sealed class TopicCopy
     {
         var start = Math.Min(_moment.Starts[name], _moment.Ends[name]);
         saved ??= new BackupPartition(start, Files: [], new Dictionary<string, BackupOffset>());
-        var hasGap = saved.HasGap || start > saved.End;
-        return saved with { Start = start, End = Math.Max(saved.End, start), HasGap = hasGap };
+        if (start > saved.End)
+        {
+            return saved with { Start = start, End = start, CompleteFrom = start, HasGap = true };
+        }
+
+        return saved with { Start = start, CompleteFrom = saved.CompleteFrom ?? start };
     }
 
     private async Task<List<OffsetSpan>> FindUncommittedAsync(

@@ -13,13 +13,6 @@ namespace Milena.Operations.Tests.Backup;
 [Trait("Set", "Full")]
 public sealed class BackupMomentTests(TwoClusters clusters) : BackupTest(clusters)
 {
-    private static readonly Dictionary<string, string> EagerCompaction = new()
-    {
-        ["cleanup.policy"] = "compact",
-        ["segment.ms"] = "1",
-        ["min.cleanable.dirty.ratio"] = "0",
-    };
-
     public static TheoryData<int> Seeds => [.. Enumerable.Range(0, TestProfile.IsNightly ? 10 : 1)];
 
     private string Changelog => $"{Name}-changelog";

@@ -11,6 +11,13 @@ namespace Milena.Operations.Tests.Backup;
 /// <summary>Backs up the topics of one test from a shared cluster, and restores them in another.</summary>
 public abstract class BackupTest(TwoClusters clusters) : IDisposable
 {
+    protected static readonly Dictionary<string, string> EagerCompaction = new()
+    {
+        ["cleanup.policy"] = "compact",
+        ["segment.ms"] = "1",
+        ["min.cleanable.dirty.ratio"] = "0",
+    };
+
     private readonly DirectoryInfo _folder = Directory.CreateTempSubdirectory("milena-backup-");
 
     /// <summary>The name of the test's main topic and group, and the prefix of its others.</summary>
