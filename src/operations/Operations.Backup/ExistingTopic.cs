@@ -4,16 +4,19 @@ using Milena.Model;
 namespace Milena.Operations.Backup;
 
 /// <summary>A topic of the backup as the target cluster has it before a restore.</summary>
+/// <param name="Starts">The log start offsets, by partition.</param>
 /// <param name="Ends">The end offsets, by partition.</param>
 /// <param name="Settings">Those that a restore depends on; empty if the user may not read them.</param>
 internal sealed record ExistingTopic(
-    IReadOnlyList<long> Ends, bool HasRecords, IReadOnlyDictionary<string, ConfigEntry> Settings)
+    IReadOnlyList<long> Starts, IReadOnlyList<long> Ends, IReadOnlyDictionary<string, ConfigEntry> Settings)
 {
     private static readonly string[] SettingNames =
     [
         RestoreSettings.MaxMessageBytes, KeyIndexes.Setting, Standby.Setting, LogHistory.IdSetting, TopicForks.Setting,
         KeyPartitioner.Setting, ExpiredRecords.Policy, ExpiredRecords.Retention,
     ];
+
+    public bool HasRecords => Ends.Where((end, number) => end > Starts.ElementAtOrDefault(number)).Any();
 
     public SiteRole Role => Standby.Parse(FindSetting(Standby.Setting)).Role;
 
@@ -34,8 +37,8 @@ internal sealed record ExistingTopic(
             .ConfigureAwait(false);
         settings.ThrowUnless(ErrorCode.TopicAuthorizationFailed);
         return new ExistingTopic(
+            [.. starts.OrderBy(start => start.Key).Select(start => start.Value.Offset ?? 0)],
             [.. ends.OrderBy(end => end.Key).Select(end => end.Value.Offset ?? 0)],
-            HasRecords: ends.Any(end => end.Value.Offset > starts[end.Key].Offset),
             settings.Values.GetValueOrDefault(resource) ?? new Dictionary<string, ConfigEntry>());
     }
 
@@ -51,5 +54,31 @@ internal sealed record ExistingTopic(
 
         var expected = TopicRestorePlan.ForkHistory(saved, DateTimeOffset.FromUnixTimeSeconds(newest.Id));
         return expected.ToSettings().All(setting => FindSetting(setting.Key) == setting.Value);
+    }
+
+    /// <summary>
+    /// Whether the topic is a copy of the saved log, and still has records from before it forked. A restore of an
+    /// earlier run leaves such a copy, and so does a forced cutover.
+    /// </summary>
+    public bool SharesRecordsWith(BackupTopic saved)
+    {
+        var history = LogHistory.Parse(Guid.Empty, FindSetting(LogHistory.IdSetting), FindSetting(TopicForks.Setting));
+        var savedHistory = saved.History;
+        if (history.LogId == Guid.Empty || history.LogId != savedHistory.LogId)
+        {
+            return false;
+        }
+
+        foreach (var (number, partition) in saved.Partitions.Index().Where(partition => partition.Item.Records > 0))
+        {
+            var fork = history.FindDivergence(number, savedHistory.GetVersion(number)) ?? 0;
+            var sharedStart = Math.Max(Starts[number], partition.Files[0].First);
+            if (sharedStart < Math.Min(fork, partition.End))
+            {
+                return true;
+            }
+        }
+
+        return false;
     }
 }

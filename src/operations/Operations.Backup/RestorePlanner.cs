@@ -36,6 +36,14 @@ internal sealed class RestorePlanner(AdminClient admin, RestoreOptions options, 
             throw new BackupException($"These topics have records already: {names}. Nothing was changed.");
         }
 
+        if (occupied.Find(plan => plan.Existing!.SharesRecordsWith(plan.Saved)) is { } copy)
+        {
+            throw new BackupException(
+                $"The topic '{copy.Name}' has some of the backup's records already, from a restore or a mirror, and "
+                    + "--append would write them twice. Nothing was changed. Delete the topic, or leave it out with "
+                    + "--topics.");
+        }
+
         var newTopics = plans.Where(plan => plan.Existing is null).Select(plan => plan.Definition!);
         var results = await admin.CreateTopicsAsync(newTopics, validateOnly: true, cancellation).ConfigureAwait(false);
         results.ThrowIfFailed();

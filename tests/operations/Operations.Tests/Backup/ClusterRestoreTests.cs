@@ -206,6 +206,25 @@ public sealed class ClusterRestoreTests(TwoClusters clusters) : BackupTest(clust
     }
 
     [Fact]
+    public async Task An_append_is_refused_while_the_topic_has_the_records_of_an_earlier_run()
+    {
+        await FillTopicAsync([]);
+        await BackUpAsync();
+        await RestoreAsync();
+        await Source.SendAsync(Name, "later", "value");
+        await BackUpAsync();
+
+        var error = await Assert.ThrowsAsync<BackupException>(() => RestoreAsync(append: true));
+
+        Assert.Contains("would write them twice", error.Message, StringComparison.Ordinal);
+        Assert.Equal(LogEnd - LogStart, (await ReadRecordsAsync(Target, Name)).Count);
+
+        await Target.SendAsync(Name, "own", "value");
+        await Target.Admin.DeleteRecordsAsync(new TopicPartition(Name, 0), LogEnd);
+        Assert.Equal(LogEnd - LogStart + 1, (await RestoreAsync(append: true)).Records);
+    }
+
+    [Fact]
     public async Task ACLs_that_lock_out_the_restoring_user_do_not_stop_the_restore_of_jobs()
     {
         var settings = new Dictionary<string, string>
