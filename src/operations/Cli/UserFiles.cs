@@ -65,7 +65,8 @@ internal static class UserFiles
         notice => tell($"milena: {file}: {notice}");
 
     /// <summary>Opens standard input. The stream can seek if a shell on Unix has redirected a file to it.</summary>
-    public static Stream OpenInput()
+    /// <param name="stopped">Cancelled by Ctrl+C, if the command handles that signal.</param>
+    public static Stream OpenInput(CancellationToken stopped)
     {
         if (Console.IsInputRedirected && !OperatingSystem.IsWindows())
         {
@@ -77,6 +78,6 @@ internal static class UserFiles
             }
         }
 
-        return Console.OpenStandardInput();
+        return new PipedInput(Console.OpenStandardInput(), stopped);
     }
 }

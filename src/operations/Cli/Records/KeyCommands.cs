@@ -208,7 +208,7 @@ internal static class KeyCommands
     private static List<byte[]> ReadAndEncodeLines(
         Session session, string? file, Func<string, byte[]> encode, bool skipsBlank)
     {
-        using var input = new RecordLines(file, session.Terminal);
+        using var input = new RecordLines(file, session.Terminal, session.Stopped);
         var maxBytes = session.Settings.Producer.MaxRequestBytes;
         var values = new List<byte[]>();
         var line = 0;

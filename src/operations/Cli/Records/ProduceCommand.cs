@@ -79,7 +79,9 @@ internal static class ProduceCommand
                 writer, name, isKey: false, session.Get(valueFormat), session.Stopped).ConfigureAwait(false);
             var recordHeaders = session.Get(headers)!.Select(ParseHeader).ToList();
             var isSingleRecord = session.Get(delete) || session.Has(value);
-            using var input = isSingleRecord ? null : new RecordLines(session.Get(file), session.Terminal);
+            using var input = isSingleRecord
+                ? null
+                : new RecordLines(session.Get(file), session.Terminal, session.Stopped);
             var sent = new SentRecords();
             var line = 0L;
             string? inputError = null;

@@ -12,8 +12,9 @@ internal sealed class RecordLines : IDisposable
     private readonly long _startPosition;
 
     /// <param name="file">Null for standard input.</param>
+    /// <param name="stopped">Cancelled by Ctrl+C.</param>
     /// <exception cref="CommandException">The file is missing.</exception>
-    public RecordLines(string? file, Terminal terminal)
+    public RecordLines(string? file, Terminal terminal, CancellationToken stopped)
     {
         if (file is not null)
         {
@@ -26,7 +27,7 @@ internal sealed class RecordLines : IDisposable
         }
         else if (Console.IsInputRedirected)
         {
-            _stream = UserFiles.OpenInput();
+            _stream = UserFiles.OpenInput(stopped);
             // On Windows, assume UTF-8: the console's code page applies only to keyboard input, not to files and pipes.
             _encoding = OperatingSystem.IsWindows()
                 ? Encoding.UTF8

@@ -55,14 +55,15 @@ public sealed class SqlCommand : ICommand
             Console.IsOutputRedirected ? null : () => Console.WindowWidth);
         using var shell = OpenShell(options, screen, terminal);
         var scripts = ReadScripts(options, screen);
+        using var stop = new CancellationTokenSource();
         if (scripts.Count > 0)
         {
-            return await RunScriptsAsync(shell, screen, scripts);
+            return await RunScriptsAsync(shell, screen, scripts, stop);
         }
 
         if (Console.IsInputRedirected || Console.IsOutputRedirected)
         {
-            return await RunScriptsAsync(shell, screen, [(OpenInput(screen), null)]);
+            return await RunScriptsAsync(shell, screen, [(OpenInput(screen, stop.Token), null)], stop);
         }
 
         return await RunInteractiveAsync(shell, screen);
@@ -165,10 +166,10 @@ public sealed class SqlCommand : ICommand
     /// Opens standard input. A redirected file is decoded as a whole, like a script file. A pipe is read line by line,
     /// so that statements run as they arrive.
     /// </summary>
-    private static TextReader OpenInput(Screen screen)
+    private static TextReader OpenInput(Screen screen, CancellationToken stopped)
     {
         const string Name = "standard input";
-        var input = UserFiles.OpenInput();
+        var input = UserFiles.OpenInput(stopped);
         if (!input.CanSeek)
         {
             return new UnicodeLines(input, comments: Comments.Sql);
@@ -205,10 +206,13 @@ public sealed class SqlCommand : ICommand
         return output.CanSeek ? null : new StreamWriter(output, new UTF8Encoding(false)) { AutoFlush = true };
     }
 
+    /// <param name="stop">Is cancelled when a signal arrives.</param>
     private static async Task<int> RunScriptsAsync(
-        SqlShell shell, Screen screen, IReadOnlyList<(TextReader Text, string? File)> scripts)
+        SqlShell shell,
+        Screen screen,
+        IReadOnlyList<(TextReader Text, string? File)> scripts,
+        CancellationTokenSource stop)
     {
-        using var stop = new CancellationTokenSource();
         void HandleStopSignal(PosixSignalContext signal)
         {
             signal.Cancel = true;

@@ -31,7 +31,7 @@ public sealed class SqlTestCommand : ICommand
         }
 
         // Read UTF-8, whatever the console's encoding is.
-        using var input = new UnicodeLines(UserFiles.OpenInput());
+        using var input = new UnicodeLines(UserFiles.OpenInput(CancellationToken.None));
         try
         {
             await SqlTests.RunAsync(input, terminal.Output);
