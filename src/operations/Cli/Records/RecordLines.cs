@@ -23,7 +23,8 @@ internal sealed class RecordLines : IDisposable
                 throw new CommandException($"There is no file {file}.");
             }
 
-            _stream = File.OpenRead(file);
+            var opened = File.OpenRead(file);
+            _stream = opened.CanSeek ? opened : new PipedInput(opened, stopped);
         }
         else if (Console.IsInputRedirected)
         {
