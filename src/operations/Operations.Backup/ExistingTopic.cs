@@ -71,7 +71,12 @@ internal sealed record ExistingTopic(
 
         foreach (var (number, partition) in saved.Partitions.Index().Where(partition => partition.Item.Records > 0))
         {
-            var fork = history.FindDivergence(number, savedHistory.GetVersion(number)) ?? 0;
+            // A topic without a fork of its own may be the one that was backed up, which is no copy.
+            if (history.FindDivergence(number, savedHistory.GetVersion(number)) is not { } fork)
+            {
+                continue;
+            }
+
             var sharedStart = Math.Max(Starts[number], partition.Files[0].First);
             if (sharedStart < Math.Min(fork, partition.End))
             {

@@ -36,12 +36,14 @@ internal sealed class RestorePlanner(AdminClient admin, RestoreOptions options, 
             throw new BackupException($"These topics have records already: {names}. Nothing was changed.");
         }
 
-        if (occupied.Find(plan => plan.Existing!.SharesRecordsWith(plan.Saved)) is { } copy)
+        // Generations can have other records at the same offsets, and appending one brings back lost records.
+        var copy = occupied.Find(plan => plan.Existing!.SharesRecordsWith(plan.Saved));
+        if (copy is not null && options.Generation is null)
         {
             throw new BackupException(
-                $"The topic '{copy.Name}' has some of the backup's records already, from a restore or a mirror, and "
-                    + "--append would write them twice. Nothing was changed. Delete the topic, or leave it out with "
-                    + "--topics.");
+                $"The topic '{copy.Name}' is an earlier restore or a mirror of the backup's topic, so --append could "
+                    + "write its records twice. Nothing was changed. Delete the topic, and restore again. To append "
+                    + $"all the same, use --topics {copy.Name} --generation {copy.Saved.Generation}.");
         }
 
         var newTopics = plans.Where(plan => plan.Existing is null).Select(plan => plan.Definition!);

@@ -205,8 +205,10 @@ public sealed class ClusterRestoreTests(TwoClusters clusters) : BackupTest(clust
         Assert.Equal(LogEnd - LogStart + 1, (await ReadRecordsAsync(Target, Name)).Count);
     }
 
-    [Fact]
-    public async Task An_append_is_refused_while_the_topic_has_the_records_of_an_earlier_run()
+    [Theory]
+    [InlineData(true)]
+    [InlineData(false)]
+    public async Task An_append_to_the_records_of_an_earlier_run_needs_a_generation(bool namesGeneration)
     {
         await FillTopicAsync([]);
         await BackUpAsync();
@@ -216,12 +218,17 @@ public sealed class ClusterRestoreTests(TwoClusters clusters) : BackupTest(clust
 
         var error = await Assert.ThrowsAsync<BackupException>(() => RestoreAsync(append: true));
 
-        Assert.Contains("would write them twice", error.Message, StringComparison.Ordinal);
+        Assert.Contains("could write its records twice", error.Message, StringComparison.Ordinal);
         Assert.Equal(LogEnd - LogStart, (await ReadRecordsAsync(Target, Name)).Count);
 
-        await Target.SendAsync(Name, "own", "value");
-        await Target.Admin.DeleteRecordsAsync(new TopicPartition(Name, 0), LogEnd);
-        Assert.Equal(LogEnd - LogStart + 1, (await RestoreAsync(append: true)).Records);
+        if (!namesGeneration)
+        {
+            await Target.SendAsync(Name, "own", "value");
+            await Target.Admin.DeleteRecordsAsync(new TopicPartition(Name, 0), LogEnd);
+        }
+
+        var result = await RestoreAsync(generation: namesGeneration ? 1 : null, append: true);
+        Assert.Equal(LogEnd - LogStart + 1, result.Records);
     }
 
     [Fact]
