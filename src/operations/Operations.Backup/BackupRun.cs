@@ -23,7 +23,8 @@ internal sealed class BackupRun(
     /// <summary>Bounds the search for a moment in a cluster that creates topics all the time.</summary>
     private const int MaxListings = 3;
 
-    private const int MaxConcurrentChecks = 8;
+    /// <summary>A check reads one batch of each partition, and mostly waits for the cluster.</summary>
+    private const int MaxConcurrentChecks = 32;
 
     private readonly AdminClient _admin = client.Admin;
     private readonly ILookup<string, BackupTopic> _saved =
@@ -45,10 +46,8 @@ internal sealed class BackupRun(
         {
             var moment = await FindMomentAsync(isWanted, cancellation).ConfigureAwait(false);
             var wait = new TransactionWait(_admin, moment);
-            var conflicts = await FindConflictsAsync(moment, cancellation).ConfigureAwait(false);
             // Purges come sooner than compaction.
-            var byIsVolatile = PrepareTopics(moment, conflicts)
-                .OrderByDescending(topic => topic.Entry.IsPurgedByOwner)
+            var byIsVolatile = moment.Topics.OrderByDescending(topic => topic.Entry.IsPurgedByOwner)
                 .ToLookup(topic => topic.IsVolatile);
             var copies = await CopyUpToAsync(moment, byIsVolatile[true], wait, cancellation).ConfigureAwait(false);
             if (round == MaxRounds || !copies.Exists(copy => copy.IsOvertaken))
@@ -80,14 +79,13 @@ internal sealed class BackupRun(
 
     /// <returns>For each topic that does not continue its newest copy, the reason.</returns>
     private async Task<IReadOnlyDictionary<string, string>> FindConflictsAsync(
-        BackupMoment moment, CancellationToken cancellation)
+        BackupMoment moment, IEnumerable<SourceTopic> topics, CancellationToken cancellation)
     {
         var conflicts = new ConcurrentDictionary<string, string>();
-        var topics = moment.Topics.Where(topic => !topic.IsRestoring && !_abandoned.Contains(topic.Name))
-            .Where(moment.HasOffsets);
+        var readable = topics.Where(topic => !topic.IsRestoring && moment.HasOffsets(topic));
         var parallelism =
             new ParallelOptions { MaxDegreeOfParallelism = MaxConcurrentChecks, CancellationToken = cancellation };
-        await Parallel.ForEachAsync(topics, parallelism, async (topic, stop) =>
+        await Parallel.ForEachAsync(readable, parallelism, async (topic, stop) =>
         {
             var newest = _copied.GetValueOrDefault(topic.Name) ?? _saved[topic.Name].MaxBy(saved => saved.Generation);
             if (newest is null)
@@ -104,14 +102,17 @@ internal sealed class BackupRun(
         return conflicts;
     }
 
-    /// <returns>The topics of the moment that can be copied.</returns>
-    private List<SourceTopic> PrepareTopics(BackupMoment moment, IReadOnlyDictionary<string, string> conflicts)
+    /// <returns>Those of the topics that can be copied.</returns>
+    private async Task<List<SourceTopic>> PrepareTopicsAsync(
+        BackupMoment moment, IEnumerable<SourceTopic> topics, CancellationToken cancellation)
     {
+        var candidates = topics.Where(topic => !_abandoned.Contains(topic.Name)).ToList();
+        var conflicts = await FindConflictsAsync(moment, candidates, cancellation).ConfigureAwait(false);
         var spellings = moment.Topics.Select(topic => topic.Name)
             .Union(_saved.Select(generations => generations.Key))
             .Union(_begun.Keys)
             .ToLookup(name => name, StringComparer.OrdinalIgnoreCase);
-        foreach (var topic in moment.Topics.Where(topic => !_abandoned.Contains(topic.Name)))
+        foreach (var topic in candidates)
         {
             if (topic.IsRestoring)
             {
@@ -133,7 +134,7 @@ internal sealed class BackupRun(
             }
         }
 
-        return [.. moment.Topics.Where(topic => !_abandoned.Contains(topic.Name))];
+        return candidates.FindAll(topic => !_abandoned.Contains(topic.Name));
     }
 
     private void BeginTopic(SourceTopic topic, BackupMoment moment, string? conflict, int spellings)
@@ -152,13 +153,13 @@ internal sealed class BackupRun(
         BackupMoment moment, IEnumerable<SourceTopic> topics, TransactionWait wait, CancellationToken cancellation)
     {
         var copies = new List<TopicCopy>();
-        foreach (var topic in topics)
+        foreach (var topic in await PrepareTopicsAsync(moment, topics, cancellation).ConfigureAwait(false))
         {
             var (baseline, copier) = _begun[topic.Name];
             var saved = _copied.GetValueOrDefault(topic.Name)?.Partitions ?? baseline.Partitions;
             var copy = new TopicCopy(_admin, topic, moment, saved);
             var isCopied = await new TopicDeletionWatch(_admin, topic.Entry)
-                .TryCopyAsync(CopyAndCheckAsync, cancellation)
+                .TryRunAsync(CopyAndCheckAsync, cancellation)
                 .ConfigureAwait(false);
             if (isCopied)
             {

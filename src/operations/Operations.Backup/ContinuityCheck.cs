@@ -40,7 +40,7 @@ internal sealed class ContinuityCheck(MilenaClient client, SourceTopic topic, Ba
         // A deleted topic has no conflict: its copy reports the deletion.
         int? replaced = null;
         var exists = await new TopicDeletionWatch(_admin, topic.Entry)
-            .TryCopyAsync(
+            .TryRunAsync(
                 async stop => replaced = await FindReplacedEndAsync(saved.Partitions, stop).ConfigureAwait(false),
                 cancellation)
             .ConfigureAwait(false);
@@ -77,7 +77,7 @@ internal sealed class ContinuityCheck(MilenaClient client, SourceTopic topic, Ba
         return divergence < savedEnd || stableEnd < savedEnd;
     }
 
-    /// <summary>A repair can bring back the start of a log. Records that their owner has purged are of no use.</summary>
+    /// <summary>A repair can bring back the start of a log. Purged records are of no use to their owner.</summary>
     private bool HasRegainedRecords(BackupPartition saved, int number) =>
         !topic.Entry.IsPurgedByOwner && moment.Starts[topic.Partitions[number]] < saved.CompleteFrom;
 
@@ -98,7 +98,7 @@ internal sealed class ContinuityCheck(MilenaClient client, SourceTopic topic, Ba
         }
 
         return await FindShortenedEpochAsync(tails, cancellation).ConfigureAwait(false)
-            ?? await FindOtherRecordAsync(tails, cancellation).ConfigureAwait(false);
+            ?? await FindChangedTailAsync(tails, cancellation).ConfigureAwait(false);
     }
 
     /// <returns>A partition in which the last saved record's leader epoch now ends before that record.</returns>
@@ -151,29 +151,48 @@ internal sealed class ContinuityCheck(MilenaClient client, SourceTopic topic, Ba
         }
     }
 
-    /// <returns>A partition that has another record in place of the last saved one, or between it and the end.</returns>
-    private async Task<int?> FindOtherRecordAsync(Dictionary<int, SavedTail> tails, CancellationToken cancellation)
+    /// <returns>A partition whose records from the last saved one to the saved end have changed.</returns>
+    private async Task<int?> FindChangedTailAsync(Dictionary<int, SavedTail> tails, CancellationToken cancellation)
     {
         // A run that has nothing to copy from a tiered partition must not depend on the store.
-        var windows = tails.Where(tail => !topic.IsTiered || tail.Value.End < moment.Ends[topic.Partitions[tail.Key]])
-            .ToDictionary(tail => tail.Key, tail => (tail.Value.Last.Offset, tail.Value.End));
-        if (windows.Count == 0)
+        var compared = tails.Where(tail => !topic.IsTiered || HasNewOffsets(tail.Key, tail.Value)).ToDictionary();
+        if (compared.Count == 0)
         {
             return null;
         }
 
+        try
+        {
+            return await CompareTailsAsync(compared, cancellation).ConfigureAwait(false);
+        }
+        catch (ClientException e) when (e.Code == ErrorCode.TopicAuthorizationFailed)
+        {
+            // The saved copy stays as it is. If the topic has new records, their copy reports the missing permission.
+            return null;
+        }
+    }
+
+    private bool HasNewOffsets(int number, SavedTail tail) => moment.Ends[topic.Partitions[number]] > tail.End;
+
+    private async Task<int?> CompareTailsAsync(Dictionary<int, SavedTail> tails, CancellationToken cancellation)
+    {
+        var windows = tails.ToDictionary(tail => tail.Key, tail => (tail.Value.Last.Offset, tail.Value.End));
+        var withoutRecord = tails.Keys.ToHashSet();
         await using var reader =
             new WindowReader(client, topic.Name, windows.Count, readCommitted: true, reportsDeleted: true);
-        await foreach (var (record, damage) in reader.StreamAsync(windows, _ => { }, cancellation)
-            .ConfigureAwait(false))
+        var found = reader.StreamAsync(windows, _ => { }, cancellation);
+        await foreach (var (record, damage) in found.ConfigureAwait(false))
         {
+            // A placeholder for damaged or deleted records is no evidence of a change.
+            withoutRecord.Remove(record.Partition);
             if (damage is null && RecordFingerprint.Create(record) != tails[record.Partition].Last)
             {
                 return record.Partition;
             }
         }
 
-        return null;
+        // Without compaction, the record is lost, and its offset may hold a marker or an aborted record.
+        return topic.IsCompacted ? null : withoutRecord.Min(number => (int?)number);
     }
 
     /// <param name="End">The end of the saved copy. Markers and aborted records can lie between the two.</param>

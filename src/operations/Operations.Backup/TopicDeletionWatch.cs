@@ -4,26 +4,26 @@ using Milena.Model;
 namespace Milena.Operations.Backup;
 
 /// <summary>
-/// Stops the copy of a topic that is deleted. The consumer would wait forever, or continue in a new topic of that name.
+/// Stops the reading of a deleted topic. The consumer would wait forever, or continue in a new topic of that name.
 /// </summary>
 internal sealed class TopicDeletionWatch(AdminClient admin, BackupTopic topic)
 {
     private static readonly TimeSpan CheckInterval = TimeSpan.FromSeconds(2);
 
-    /// <returns>False if the topic was deleted or replaced, so that the copy must be discarded.</returns>
-    public async Task<bool> TryCopyAsync(Func<CancellationToken, Task> copy, CancellationToken cancellation)
+    /// <returns>False if the topic was deleted or replaced, so that what was read must be discarded.</returns>
+    public async Task<bool> TryRunAsync(Func<CancellationToken, Task> read, CancellationToken cancellation)
     {
-        using var copying = CancellationTokenSource.CreateLinkedTokenSource(cancellation);
-        var watcher = CancelWhenDeletedAsync(copying);
+        using var reading = CancellationTokenSource.CreateLinkedTokenSource(cancellation);
+        var watcher = CancelWhenDeletedAsync(reading);
         try
         {
-            await copy(copying.Token).ConfigureAwait(false);
+            await read(reading.Token).ConfigureAwait(false);
             // The topic may have been deleted and created again between two checks of the watcher.
             var id = await FindTopicIdAsync(cancellation).ConfigureAwait(false);
             return id is null || id == topic.Id;
         }
         catch (OperationCanceledException)
-            when (copying.IsCancellationRequested && !cancellation.IsCancellationRequested)
+            when (reading.IsCancellationRequested && !cancellation.IsCancellationRequested)
         {
             return false;
         }
@@ -38,20 +38,20 @@ internal sealed class TopicDeletionWatch(AdminClient admin, BackupTopic topic)
         }
         finally
         {
-            await copying.CancelAsync().ConfigureAwait(false);
+            await reading.CancelAsync().ConfigureAwait(false);
             await watcher.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         }
     }
 
-    private async Task CancelWhenDeletedAsync(CancellationTokenSource copying)
+    private async Task CancelWhenDeletedAsync(CancellationTokenSource reading)
     {
         // A broker that has just started may not know all topics for a moment.
         const int MaxMisses = 2;
         var misses = 0;
         while (misses < MaxMisses)
         {
-            await Task.Delay(CheckInterval, copying.Token).ConfigureAwait(false);
-            var id = await FindTopicIdAsync(copying.Token).ConfigureAwait(false);
+            await Task.Delay(CheckInterval, reading.Token).ConfigureAwait(false);
+            var id = await FindTopicIdAsync(reading.Token).ConfigureAwait(false);
             if (id is not null && id != topic.Id)
             {
                 break;
@@ -60,7 +60,7 @@ internal sealed class TopicDeletionWatch(AdminClient admin, BackupTopic topic)
             misses = id is null ? misses + 1 : 0;
         }
 
-        await copying.CancelAsync().ConfigureAwait(false);
+        await reading.CancelAsync().ConfigureAwait(false);
     }
 
     /// <returns>Null if the cluster knows no such topic; the known id if it cannot tell.</returns>

@@ -5,6 +5,7 @@ using Milena.Operations.Backup;
 using Milena.Operations.Tests.Mirrors;
 using Milena.Protocol;
 using Milena.Support;
+using Milena.Testing;
 
 namespace Milena.Operations.Tests.Backup;
 
@@ -56,6 +57,64 @@ public sealed class BackupAfterLossTests(TwoClusters clusters) : BackupTest(clus
             Assert.Equal(await ReadRecordsAsync(source, topic), await ReadRecordsAsync(Target, topic));
             Assert.True(lost > 0 || generations[topic].Generation == 1, $"{topic} has lost nothing.");
         }
+    }
+
+    [Fact]
+    public async Task A_loss_is_found_if_a_marker_has_taken_the_offset_of_the_last_saved_record()
+    {
+        using var node = new NodeWithDiskCopy();
+        await using (var client = node.Connect())
+        {
+            await client.Admin.CreateTopicAsync(Name, 1);
+        }
+
+        node.CopyDisk();
+        await using (var client = node.Connect())
+        {
+            await client.SendAsync(Name, "lost", "1");
+            await client.SendAsync(Name, "lost", "2");
+            await BackUpAsync(client);
+        }
+
+        node.PutDiskBack();
+        await using var source = node.Connect();
+        await using var producer = source.CreateProducer(new() { TransactionalId = Name });
+        await using var transaction = await producer.BeginTransactionAsync();
+        await producer.SendAsync(Name, "new"u8.ToArray(), []);
+        await transaction.CommitAsync();
+        await WaitForMarkerAsync(source, Name);
+
+        await BackUpAsync(source);
+        await RestoreAsync();
+
+        Assert.Equal([(0, "new", "")], await ReadRecordsAsync(Target, Name));
+    }
+
+    [Fact]
+    public async Task A_topic_without_new_records_needs_no_permission_to_read()
+    {
+        var settings = new Dictionary<string, string>
+        {
+            ["authorizer.class.name"] = "org.apache.kafka.metadata.authorizer.StandardAuthorizer",
+            ["allow.everyone.if.no.acl.found"] = "true",
+        };
+        await using var broker = await MilenaTestBroker.StartAsync(new TestBrokerOptions { Settings = settings });
+        await broker.Client.Admin.CreateTopicAsync(Name, 1);
+        await broker.Client.SendAsync(Name, "key", "value");
+        await BackUpAsync(broker.Client);
+        AclRule[] rules =
+        [
+            new(AclResourceType.Topic, Name, "User:ANONYMOUS", AclOperation.Write),
+            new(AclResourceType.Topic, Name, "User:ANONYMOUS", AclOperation.DescribeConfigs),
+        ];
+        (await broker.Client.Admin.CreateAclsAsync(rules)).ThrowIfFailed();
+        await Wait.UntilAsync(() => broker.Client.Admin.DescribeAclsAsync(), found => found.Count == rules.Length);
+
+        var result = await BackUpAsync(broker.Client);
+
+        Assert.Equal(1, Assert.Single(result.Manifest.Topics).Partitions[0].Records);
+        await broker.Client.SendAsync(Name, "later", "value");
+        await Assert.ThrowsAnyAsync<ClientException>(() => BackUpAsync(broker.Client));
     }
 
     [Fact]
