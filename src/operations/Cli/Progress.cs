@@ -12,6 +12,10 @@ internal sealed class Progress(Terminal terminal, string label, long total) : ID
     private readonly long _startedAt = Stopwatch.GetTimestamp();
     private long _lastDrawnAt;
     private int _lineLength;
+    private bool _isFull;
+
+    /// <summary>The amount of work. It may grow.</summary>
+    public long Total { get; set; } = total;
 
     /// <param name="done">The work done, in the unit of the total.</param>
     public void Report(long done)
@@ -22,13 +26,15 @@ internal sealed class Progress(Terminal terminal, string label, long total) : ID
         }
 
         var wasDrawnRecently = _lastDrawnAt != 0 && Stopwatch.GetElapsedTime(_lastDrawnAt) < RedrawInterval;
-        if (wasDrawnRecently && done < total)
+        var hasJustFilled = done >= Total && !_isFull;
+        _isFull = done >= Total;
+        if (wasDrawnRecently && !hasJustFilled)
         {
             return;
         }
 
         _lastDrawnAt = Stopwatch.GetTimestamp();
-        var fractionDone = total > 0 ? Math.Clamp((double)done / total, 0, 1) : 1;
+        var fractionDone = Total > 0 ? Math.Clamp((double)done / Total, 0, 1) : 1;
         var filled = (int)(fractionDone * Width);
         var bar = new string('#', filled) + new string('.', Width - filled);
         var timeLeft = EstimateTimeLeft(fractionDone);

@@ -167,6 +167,7 @@ internal static class BackupCommands
         public void Report(long done, long total)
         {
             _bar ??= session.Progress(label, total);
+            _bar.Total = total;
             _bar.Report(done);
         }
 
