@@ -42,7 +42,7 @@ internal sealed class RestorePlanner(AdminClient admin, RestoreOptions options, 
         {
             throw new BackupException(
                 $"The topic '{copy.Name}' is an earlier restore or a mirror of the backup's topic, so --append could "
-                    + "write its records twice. Nothing was changed. Delete the topic, and restore again. To append "
+                    + "write its records twice. Nothing was changed. Leave the topic out with --topics. To append "
                     + $"all the same, use --topics {copy.Name} --generation {copy.Saved.Generation}.");
         }
 
