@@ -23,7 +23,7 @@ internal sealed class BackupRun(
     /// <summary>Bounds the search for a moment in a cluster that creates topics all the time.</summary>
     private const int MaxListings = 3;
 
-    /// <summary>A check reads one batch of each partition, and mostly waits for the cluster.</summary>
+    /// <summary>A check reads little, and mostly waits for the cluster.</summary>
     private const int MaxConcurrentChecks = 32;
 
     private readonly AdminClient _admin = client.Admin;

@@ -178,8 +178,9 @@ internal sealed class ContinuityCheck(MilenaClient client, SourceTopic topic, Ba
     {
         var windows = tails.ToDictionary(tail => tail.Key, tail => (tail.Value.Last.Offset, tail.Value.End));
         var withoutRecord = tails.Keys.ToHashSet();
+        // A reader for many partitions makes its smallest fetches, and a tail is mostly one record.
         await using var reader =
-            new WindowReader(client, topic.Name, windows.Count, readCommitted: true, reportsDeleted: true);
+            new WindowReader(client, topic.Name, partitions: int.MaxValue, readCommitted: true, reportsDeleted: true);
         var found = reader.StreamAsync(windows, _ => { }, cancellation);
         await foreach (var (record, damage) in found.ConfigureAwait(false))
         {
@@ -191,9 +192,21 @@ internal sealed class ContinuityCheck(MilenaClient client, SourceTopic topic, Ba
             }
         }
 
-        // Without compaction, the record is lost, and its offset may hold a marker or an aborted record.
-        return topic.IsCompacted ? null : withoutRecord.Min(number => (int?)number);
+        foreach (var number in withoutRecord)
+        {
+            if (await IsOffsetTakenAsync(number, tails[number].Last.Offset, cancellation).ConfigureAwait(false))
+            {
+                return number;
+            }
+        }
+
+        return null;
     }
+
+    /// <summary>Whether a marker or an aborted record has the offset. Compaction would have left it empty.</summary>
+    private Task<bool> IsOffsetTakenAsync(int number, long offset, CancellationToken cancellation) =>
+        new BatchScanner(_admin, topic.Partitions[number], topic.Entry.Id)
+            .IsCompleteAsync(new OffsetSpan(offset, offset + 1), cancellation);
 
     /// <param name="End">The end of the saved copy. Markers and aborted records can lie between the two.</param>
     private sealed record SavedTail(RecordFingerprint Last, long End);

@@ -159,6 +159,11 @@ public sealed class BackupAfterLossTests(TwoClusters clusters) : BackupTest(clus
         await Source.SendAsync(expiring, "key", "1");
         await BackUpAsync();
         await OverwriteAndCompactAsync(Source, "key", remainingRecords: 2);
+        var deletes = new Dictionary<ConfigResource, IReadOnlyCollection<ConfigChange>>
+        {
+            [ConfigResource.Topic(Name)] = [ConfigChange.Set("cleanup.policy", "delete")],
+        };
+        (await Source.Admin.AlterConfigsAsync(deletes)).ThrowIfFailed();
         await Source.SendAsync(expiring, "key", "2");
         await Source.Admin.DeleteRecordsAsync(new TopicPartition(expiring, 0), 1);
 
