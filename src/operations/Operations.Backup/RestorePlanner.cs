@@ -42,8 +42,9 @@ internal sealed class RestorePlanner(AdminClient admin, RestoreOptions options, 
         {
             throw new BackupException(
                 $"The topic '{copy.Name}' is an earlier restore or a mirror of the backup's topic, so --append could "
-                    + "write its records twice. Nothing was changed. Leave the topic out with --topics. To append "
-                    + $"all the same, use --topics {copy.Name} --generation {copy.Saved.Generation}.");
+                    + "write its records twice. Nothing was changed. Restore into a cluster without this topic, or "
+                    + "select other topics with --topics, which restores no users, ACLs or quotas. To append all the "
+                    + $"same, use --topics {copy.Name} --generation {copy.Saved.Generation}.");
         }
 
         var newTopics = plans.Where(plan => plan.Existing is null).Select(plan => plan.Definition!);
