@@ -54,6 +54,11 @@ public sealed class TopicPageTests(ConsoleFixture console)
     {
         await console.Client.Admin.CreateTopicAsync("tabbed");
         var page = await console.OpenAsync("topics/tabbed");
+
+        // A timeout lists these events. The browser's log tells a lost click from a failed or disconnected page.
+        Recorded<string> events = [];
+        page.Console += (_, message) => events.Add($"{message.Type}: {message.Text}");
+        page.PageError += (_, error) => events.Add($"uncaught: {error}");
         await Expect(page.GetByRole(AriaRole.Button, new() { Name = "Add a note" })).ToBeVisibleAsync();
 
         // The note loads after the tabs and shifts them. Simulate that shift between mouse down and mouse up.
@@ -65,10 +70,9 @@ public sealed class TopicPageTests(ConsoleFixture console)
         await Expect(page).ToHaveURLAsync(new Regex("tab=partitions$"));
 
         // Click another tab, then click the original tab again before the URL has changed.
-        Recorded<string> addresses = [];
-        page.FrameNavigated += (_, frame) => addresses.Add(frame.Url);
+        page.FrameNavigated += (_, frame) => events.Add($"address: {frame.Url}");
         await page.GetByRole(AriaRole.Tab).EvaluateAllAsync<object>("tabs => { tabs[2].click(); tabs[1].click(); }");
-        await addresses.FirstAsync(address => address.EndsWith("tab=configuration", StringComparison.Ordinal));
+        await events.FirstAsync(entry => Regex.IsMatch(entry, "^address: .*tab=configuration$"));
         await Expect(page).ToHaveURLAsync(new Regex("tab=partitions$"));
         await Expect(page.GetByRole(AriaRole.Tab, new() { Selected = true })).ToHaveTextAsync("Partitions");
     }
