@@ -1,5 +1,6 @@
 using Microsoft.AspNetCore.Builder;
 using Microsoft.AspNetCore.Components.Server;
+using Microsoft.AspNetCore.Components.Server.Circuits;
 using Microsoft.AspNetCore.DataProtection.KeyManagement;
 using Microsoft.AspNetCore.DataProtection.XmlEncryption;
 using Microsoft.AspNetCore.Http;
@@ -48,6 +49,7 @@ internal static class ConsolePages
     {
         services.AddSingleton(cluster);
         services.AddScoped<ClusterAccess>();
+        services.AddScoped<CircuitHandler, OrderedCircuit>();
         sso?.AddServices(services);
         // Allow large messages: schemas and records are pasted whole, and a browser sends each text in one message.
         services.AddRazorComponents().AddInteractiveServerComponents().AddHubOptions(options =>
