@@ -25,6 +25,8 @@ internal sealed class MembershipReporter(LocalBroker broker, bool hasClusterTls,
 
     public MembershipFacts ReadFacts()
     {
+        // Read before the quorum's status, because a node that gets its vote is no longer eligible for one.
+        var isEligible = broker.CanBecomeVoter;
         var image = broker.Metadata.Current;
         var quorum = broker.Quorum;
         var safety = broker.CheckRestartSafety();
@@ -36,7 +38,7 @@ internal sealed class MembershipReporter(LocalBroker broker, bool hasClusterTls,
             PartitionsInFlight = BalancerSettings.PartitionsInFlight(image),
             HasClusterTls = hasClusterTls,
             ClaimedFrom = broker.ClaimedFrom,
-            CanBecomeVoter = broker.CanBecomeVoter,
+            CanBecomeVoter = isEligible || quorum.IsVoter,
             IsNeededByQuorum = safety.LosesQuorum,
             PartitionsAtRisk = safety.PartitionsAtRisk,
             Elections = _history.CountElections(),

@@ -35,7 +35,8 @@ public sealed record MembershipFacts
     /// </summary>
     public string? ClaimedFrom { get; init; }
 
-    /// <summary>Whether the reporting node would accept a vote.</summary>
+    /// <summary>Whether the reporting node would accept a vote, or has one.</summary>
+    /// <remarks>The leader's report may be from just before this node got its vote.</remarks>
     public bool CanBecomeVoter { get; init; }
 
     /// <summary>Whether the other voters are no majority without the reporting node. False for a sole voter.</summary>

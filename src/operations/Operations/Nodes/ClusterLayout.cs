@@ -14,6 +14,7 @@ internal sealed record NodeLayout(int Id, string? Rack = null)
 
     public bool IsCordoned { get; init; }
 
+    /// <inheritdoc cref="MembershipFacts.CanBecomeVoter"/>
     public bool CanBecomeVoter { get; init; }
 
     /// <summary>The log directories that take new replicas, as far as their space is known.</summary>
