@@ -249,8 +249,9 @@ internal sealed class BatchAppender(
         var completion = new AppendCompletion(validation.Replacement ?? context.HoldBytes());
         append.Outcome = completion.Task;
         var storedBytes = validation.Replacement?.Memory ?? bytes;
-        var command = new ReplicaActor.Append(
-            storedBytes, request.Acks, completion, request.TimeoutMs, Entry: transactionEntry)
+        // Several clients default to acks=1. What only the leader has is lost when it is replaced, so they wait too.
+        var acks = request.Acks == 0 ? request.Acks : (short)-1;
+        var command = new ReplicaActor.Append(storedBytes, acks, completion, request.TimeoutMs, Entry: transactionEntry)
         {
             AtOffset = batch.KeepsOffsets ? header.BaseOffset : null,
         };

@@ -260,7 +260,7 @@ internal static class BenchCommands
         };
 
     private static Option<string[]> CreateSettingsOption() =>
-        Options.Set("a setting of the client, such as acks=1 or compression.type=zstd; may be repeated");
+        Options.Set("a setting of the client, such as linger.ms=0 or compression.type=zstd; may be repeated");
 
     private static T GetPositiveValue<T>(Session session, Option<T> option)
         where T : struct, IComparable<T>

@@ -11,9 +11,6 @@ internal sealed class ReplacedLeaderScenario(SimulationLoop loop) : IScenario
     private const int NodeCount = 4;
     private const int MaxTopicsCreatedMeanwhile = 30;
 
-    /// <summary>How long a replaced leader may take writes with the built-in timeouts, once it runs again.</summary>
-    private static readonly TimeSpan BuiltInWindow = TimeSpan.FromSeconds(2);
-
     private static readonly TimeSpan WarmUp = TimeSpan.FromSeconds(3);
     private static readonly TimeSpan Absence = TimeSpan.FromSeconds(15);
     private static readonly TimeSpan SlowReturn = TimeSpan.FromSeconds(6);
@@ -40,14 +37,12 @@ internal sealed class ReplacedLeaderScenario(SimulationLoop loop) : IScenario
         }
 
         var isPaused = loop.Random.Chance(0.5);
-        var returnsAt = loop.Now + Absence;
         var absence = isPaused
             ? new NodeFaults(cluster).PauseProcessAsync(leader.Process!, Absence)
             : new NetworkFaults(cluster).IsolateNodeAsync(leader.Machine, Absence);
         FaultCount++;
         await _phases.WaitForNoProblemAsync("the failover", () => FindLeaderId() == leader.Id ? "no successor" : null);
-        var runsFrom = isPaused ? returnsAt : loop.Now;
-        _mustRefuseFrom = hasLease ? loop.Now : runsFrom + BuiltInWindow;
+        _mustRefuseFrom = loop.Now;
 
         loop.World.Spawn(() => GrowMetadataLogAsync(admin));
         await absence;
