@@ -2,7 +2,7 @@ using Milena.Model;
 
 namespace Milena.Replication;
 
-/// <summary>Appends that wait until the high watermark or the flushed offset has passed them, in log order.</summary>
+/// <summary>Appends that wait until the high watermark has passed them, in log order.</summary>
 internal sealed class PendingAppends
 {
     private readonly Queue<(long CommittedAt, AppendOutcome Outcome, AppendCompletion Reply, long DeadlineMs)> _waiting = new();

@@ -127,7 +127,7 @@ public sealed partial class Log
             reopened.MarkComplete();
         }
 
-        reopened._flusher.FlushInheritedChanges();
+        reopened._flusher.FlushInheritedChanges(_flusher);
         lock (Segments.Lock)
         {
             Compaction.LowerCleanedOffset(reopened.Compaction.CleanedOffset);

@@ -37,6 +37,7 @@ public sealed partial class Log : IDisposable
     private readonly LogOffsets _offsets;
     private readonly LogProducers _producers;
     private readonly LogCompleteness _completeness;
+    private readonly FlushPolicy _flushPolicy;
     private readonly LogFlusher _flusher;
     private readonly PageCacheEvictor _evictor;
     private readonly LogReader _reader;
@@ -62,20 +63,24 @@ public sealed partial class Log : IDisposable
         _lastStartOver = new EpochEndFile(folder, LogFiles.StartOver);
         _uncheckedEnd = new EpochEndFile(folder, LogFiles.UncheckedEnd);
 
-        _offsets = new LogOffsets(loaded.LogStartOffset, recovery.HighWatermark, loaded.LogEndOffset);
+        _offsets = new LogOffsets(loaded.LogStartOffset, recovery.HighWatermark, loaded.LogEndOffset)
+        {
+            Flushed = loaded.RecoveryPoint,
+            RecoveryPoint = loaded.RecoveryPoint,
+        };
         Segments = new LogSegments(folder, _offsets, [.. loaded.Segments], loaded.GapsBelow);
         _checkpointedStartOffset = StartOffsetEntry;
         _producers = new LogProducers(folder, Segments, _offsets, loaded.Producers);
         _completeness = new LogCompleteness(folder, Segments, _offsets, LeaderEpochs, loaded, recovery);
-        _flusher = new LogFlusher(folder, Segments, _offsets, LeaderEpochs, _completeness, loaded.RecoveryPoint);
+        _flushPolicy = new FlushPolicy(folder, Segments, _offsets);
+        _flusher = new LogFlusher(folder, Segments, _offsets, LeaderEpochs, _completeness, _flushPolicy);
         Compaction = new CompactionState(
             folder, Segments, _offsets, loaded.Producers, _completeness, recovery.CleanedOffset);
         DamageDetector = new DamageDetector(folder, Segments, LeaderEpochs, this);
         _evictor = new PageCacheEvictor(folder, Segments);
         _reader = new LogReader(folder, Segments, _offsets, LeaderEpochs, DamageDetector, _evictor);
         _timestamps = new TimestampSearch(folder, Segments, _offsets, LeaderEpochs, DamageDetector);
-        var padder = new LogPadder(folder, _flusher);
-        _appender = new LogAppender(folder, Segments, _offsets, LeaderEpochs, _producers, _reader, padder);
+        _appender = new LogAppender(folder, Segments, _offsets, LeaderEpochs, _producers, _reader, _flushPolicy);
         _truncator = new LogTruncator(folder, Segments, _offsets, LeaderEpochs, _producers, _flusher, Compaction);
         _retention = new LogRetention(
             folder, Segments, _offsets, LeaderEpochs, _producers, _flusher, _appender, recovery.IsReplica);
@@ -125,6 +130,7 @@ public sealed partial class Log : IDisposable
     internal LogEnvironment Environment => _folder.Environment;
     internal bool IsClosed => _folder.IsClosed;
     internal LogSegments Segments { get; }
+    internal LogFlusher Flusher => _flusher;
     internal CompactionState Compaction { get; }
     internal DamageDetector DamageDetector { get; }
     internal bool HasStartToCheckpoint => LogStartOffset > 0 || Volatile.Read(ref _checkpointedStartOffset) > 0;
@@ -526,22 +532,18 @@ public sealed partial class Log : IDisposable
     // Flushing
 
     /// <summary>The offset below which records and indexes are durable.</summary>
-    public long RecoveryPoint => _flusher.RecoveryPoint;
+    public long RecoveryPoint => _offsets.RecoveryPoint;
 
     /// <summary>
     /// The offset below which records are durable. Their indexes are durable only below <see cref="RecoveryPoint"/>.
     /// </summary>
-    public long FlushedOffset => _flusher.FlushedOffset;
+    public long FlushedOffset => _offsets.Flushed;
 
-    /// <summary>
-    /// True if <c>flush.messages</c> is reached: the newest records may be acknowledged only after a flush.
-    /// </summary>
-    public bool MustFlush => _flusher.MustFlush;
+    /// <inheritdoc cref="FlushPolicy.MustFlush"/>
+    public bool MustFlush => _flushPolicy.MustFlush;
 
-    /// <summary>
-    /// True if <c>flush.messages</c> or <c>flush.ms</c> is reached, or a sealed segment is not durable yet.
-    /// </summary>
-    public bool FlushDue => _flusher.IsDue;
+    /// <inheritdoc cref="FlushPolicy.IsFullFlushDue"/>
+    public bool FlushDue => _flushPolicy.IsFullFlushDue;
 
     /// <summary>
     /// Makes everything below <paramref name="upToOffset"/> durable and moves the recovery point there. Blocks on the
@@ -558,7 +560,7 @@ public sealed partial class Log : IDisposable
     /// Like <see cref="Flush"/>, but moves only <see cref="FlushedOffset"/> to the log's end. That takes one sync,
     /// unless a segment or a leader epoch has begun.
     /// </summary>
-    public void FlushRecords() => _flusher.FlushRecords();
+    public void FlushRecords() => _flusher.FlushRecords(joinsJournal: false);
 
     // Truncation and retention
 

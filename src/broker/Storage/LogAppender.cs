@@ -12,7 +12,7 @@ internal sealed class LogAppender(
     LeaderEpochs epochs,
     LogProducers producers,
     LogReader reader,
-    LogPadder padder)
+    FlushPolicy flushPolicy)
 {
     /// <summary>
     /// The disk space for a roll: one or two blocks for each index and each small file that it writes.
@@ -396,7 +396,7 @@ internal sealed class LogAppender(
     {
         try
         {
-            padder.PadBeforeAppend(active, batches.Length);
+            flushPolicy.OnAppending();
             RecentChecks.WriteBatches(active, batches);
         }
         catch (Exception error) when (error.IsShortage())
@@ -435,6 +435,7 @@ internal sealed class LogAppender(
         }
         if (header.IsTransactional)
         {
+            flushPolicy.RequireFlushUpTo(header.NextOffset);
             producers.PublishFirstUnstableOffset();
         }
     }

@@ -19,7 +19,7 @@ public sealed record LoadReport(
     ImmutableDictionary<TopicPartition, RecoveryReport> Repaired);
 
 /// <summary>
-/// One entry of <c>log.dirs</c>: its lock, identity, checkpoints, clean-shutdown marker and partitions.
+/// One entry of <c>log.dirs</c>: its lock, identity, checkpoints, journal, clean-shutdown marker and partitions.
 /// </summary>
 /// <remarks>
 /// Shortages and disk errors throw <see cref="LogIOException"/>; the latter are reported to the error sink.
@@ -65,6 +65,7 @@ public sealed partial class LogDirectory : IDisposable
         _checkpoints = new DirectoryCheckpoints(environment, path, () => _logs.Select(entry => entry.Value));
         _topicIds = new TopicIdFile(environment.Disk, path, _logs);
         _folders = new PartitionFolders(environment, path);
+        Journal = new Journal(environment, path);
         var markerPath = Path.Combine(path, CleanShutdownFile);
         WasCleanShutdown = environment.Disk.FileExists(markerPath);
         if (WasCleanShutdown)
@@ -215,7 +216,9 @@ public sealed partial class LogDirectory : IDisposable
         }
 
         FindMissingLogs(scan);
+        var replay = ReplayJournal(scan.Partitions.Values, threads);
         RecoverLogs(scan.Partitions, settings, threads);
+        DeleteJournalMarkers(replay);
         // Lower the checkpoints of logs that lost records to damage or a crash. Otherwise the next start would treat
         // new records at those offsets as durable, committed or compacted.
         foreach (var log in _logs.Values)
@@ -386,6 +389,7 @@ public sealed partial class LogDirectory : IDisposable
             var isCleanShutdown = GetLogsAndFutures().All(log => log.Failure is null) && !_folders.HasUnmarkedFolders;
             if (isCleanShutdown)
             {
+                GuardDiskAccess(Journal.Delete);
                 GuardDiskAccess(_checkpoints.Write);
                 GuardDiskAccess(() => WriteCleanShutdownMarker(brokerEpoch));
             }
@@ -409,6 +413,7 @@ public sealed partial class LogDirectory : IDisposable
             log.Dispose();
         }
 
+        Journal.Dispose();
         _directoryLock.Dispose();
     }
 

@@ -48,6 +48,9 @@ public sealed record LogEnvironment(IDisk Disk, TimeProvider Clock, Random Rando
     /// </summary>
     public long CachedBytes { get; init; } = LogSettings.Unlimited;
 
+    /// <summary>The sizes between which a file of the <see cref="Journal"/> counts as full.</summary>
+    public (long Min, long Max) JournalFileBytes { get; init; } = (4 << 20, 64 << 20);
+
     internal long NowMs => Clock.GetUtcNow().ToUnixTimeMilliseconds();
 
     internal TimeSpan MonotonicNow => Clock.GetElapsedTime(0);
@@ -83,6 +86,14 @@ public sealed record LogEnvironment(IDisk Disk, TimeProvider Clock, Random Rando
         lock (Random)
         {
             return Random.Next();
+        }
+    }
+
+    internal long NextRandomInt64()
+    {
+        lock (Random)
+        {
+            return Random.NextInt64();
         }
     }
 

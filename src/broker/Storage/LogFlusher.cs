@@ -1,3 +1,5 @@
+using Milena.Model;
+
 namespace Milena.Storage;
 
 /// <summary>Syncs a log's files, and keeps its recovery point. Runs concurrently with the log's writer.</summary>
@@ -7,38 +9,26 @@ internal sealed class LogFlusher(
     LogOffsets offsets,
     LeaderEpochs epochs,
     LogCompleteness completeness,
-    long recoveryPoint)
+    FlushPolicy policy)
 {
     // Serializes flushes. The system reports a write error to only one of two concurrent syncs, and the other would
     // wrongly count the records as durable.
     private readonly Lock _flushLock = new();
-    private readonly Lock _recoveryPointLock = new();
-    private long _recoveryPoint = recoveryPoint;
-    private long _flushedOffset;
-    private long _lastFlushMs = folder.Environment.MonotonicMs;
+    private readonly Lock _progressLock = new();
+    private readonly JournalMembership _journal = new(folder, segments);
     private int _syncedTruncations;
-    private long _recordSyncCount;
+
+    /// <summary>A full flush runs or has failed, so the name of the list of epochs may not be durable.</summary>
+    private volatile bool _isFullFlushUnfinished;
 
     /// <summary>
     /// The segment that was active at the last full flush: its name is durable, and so is everything before it.
     /// </summary>
     private Segment? _flushedSegment;
 
-    public long RecoveryPoint => Volatile.Read(ref _recoveryPoint);
-    public long FlushedOffset => Math.Max(Volatile.Read(ref _flushedOffset), RecoveryPoint);
-    public bool MustFlush => offsets.End - FlushedOffset >= folder.Settings.FlushMessages;
-    public bool IsDue => offsets.End > RecoveryPoint && HasReasonToFlush;
-
-    /// <summary>How often <see cref="FlushRecords"/> has synced only the records.</summary>
-    public long RecordSyncCount => Volatile.Read(ref _recordSyncCount);
-
-    private bool HasReasonToFlush => MustFlush || HasUnsyncedSealedSegment || HasIntervalPassed;
-
-    private bool HasUnsyncedSealedSegment => RecoveryPoint < segments.Active.BaseOffset;
-
-    private bool HasIntervalPassed =>
-        offsets.End > FlushedOffset
-        && folder.Environment.MonotonicMs - Volatile.Read(ref _lastFlushMs) >= folder.Settings.FlushMs;
+    public bool CanUseJournal =>
+        FindJournaledSegment() is { } journaled
+        && journaled.Segment.Size - journaled.DurablePosition <= JournalEntry.MaxBatchBytes;
 
     public void Flush(long upToOffset)
     {
@@ -48,11 +38,63 @@ internal sealed class LogFlusher(
         }
     }
 
-    public void FlushRecords()
+    /// <returns>False when there was nothing to flush.</returns>
+    public bool FlushRecords(bool joinsJournal)
     {
         lock (_flushLock)
         {
-            folder.Guard(SyncRecords);
+            return folder.Guard(() => SyncRecords(joinsJournal));
+        }
+    }
+
+    /// <summary>Appends an entry with the records that are not durable, if the journal may take them.</summary>
+    public JournaledBytes? TryCopyToJournal(PooledBytes entries)
+    {
+        // The size first: the epochs of these bytes were assigned before it was published.
+        var active = segments.Active;
+        var size = active.Size;
+        if (FindJournaledSegment() is not { } journaled || journaled.Segment != active || !active.TryAcquire())
+        {
+            return null;
+        }
+
+        try
+        {
+            return journaled.TryCopyTo(entries, size);
+        }
+        catch (Exception error) when (error.IsDiskErrorOrShortage() || folder.IsClosed)
+        {
+            // The other logs of the commit go on. This one's own flush meets the failure or the shortage again.
+            folder.Fail(error);
+            return null;
+        }
+        finally
+        {
+            segments.Release(active);
+        }
+    }
+
+    /// <summary>The journal has synced the entry of <see cref="TryCopyToJournal"/>.</summary>
+    public void OnJournaled(in JournaledBytes bytes, long commitStartedMs)
+    {
+        var journaled = bytes.Segment;
+        if (journaled.IsOpen && folder.Failure is null)
+        {
+            RecordSyncedRecords(journaled.Segment, bytes.EndPosition, bytes.EndOffset, journaled.Truncations);
+            policy.OnFlushedUntil(commitStartedMs);
+        }
+    }
+
+    /// <summary>Makes the journal's entries for this log needless, and cancels them. Blocks on the disk.</summary>
+    public void LeaveJournal()
+    {
+        lock (_flushLock)
+        {
+            folder.Guard(() =>
+            {
+                _journal.Leave();
+                return true;
+            });
         }
     }
 
@@ -76,12 +118,7 @@ internal sealed class LogFlusher(
                 // A log that has not changed since it was opened needs no sync. On a large node that is true of most
                 // partitions.
                 var hasSyncedFolder = SyncAllFiles(long.MaxValue);
-                var mayHaveCutPadding = RecordSyncCount >= LogPadder.MinSyncs;
-                if (mayHaveCutPadding && !hasSyncedFolder)
-                {
-                    SyncSegments(offsets.End, offsets.End);
-                }
-
+                _journal.Leave();
                 if (hasNewSnapshot && !hasSyncedFolder)
                 {
                     folder.Disk.SyncFolder(folder.FullPath);
@@ -109,9 +146,10 @@ internal sealed class LogFlusher(
     /// Syncs the active segment and the folder even without new records, because they may contain an unsynced
     /// truncation by the instance that had the log open before.
     /// </summary>
-    public void FlushInheritedChanges()
+    public void FlushInheritedChanges(LogFlusher previous)
     {
         folder.GuardWrite(segments.Active.File.Sync);
+        folder.GuardWrite(() => _journal.DeleteInherited(previous._journal));
         segments.CountTruncation();
         Flush(long.MaxValue);
     }
@@ -121,35 +159,53 @@ internal sealed class LogFlusher(
     /// </summary>
     public void OnTruncated(long offset)
     {
-        lock (_recoveryPointLock)
+        lock (_progressLock)
         {
             segments.CountTruncation();
-            Volatile.Write(ref _flushedOffset, Math.Min(_flushedOffset, offset));
-            Volatile.Write(ref _recoveryPoint, Math.Min(_recoveryPoint, offset));
+            offsets.Flushed = Math.Min(offsets.Flushed, offset);
+            offsets.RecoveryPoint = Math.Min(offsets.RecoveryPoint, offset);
+            policy.OnTruncated(offset);
         }
     }
 
     public void RaiseRecoveryPoint(long offset)
     {
-        lock (_recoveryPointLock)
+        lock (_progressLock)
         {
-            Volatile.Write(ref _recoveryPoint, Math.Max(_recoveryPoint, offset));
+            RaiseOffsets(flushed: offset, recoveryPoint: offset);
         }
     }
 
-    /// <returns>False when there was nothing to flush.</returns>
-    private bool SyncRecords()
+    /// <returns>Null if more than the records must be synced, or the segment has no marker.</returns>
+    private JournaledSegment? FindJournaledSegment()
     {
+        if (_journal.Current is not { IsOpen: true } journaled || IsOutdated(journaled))
+        {
+            return null;
+        }
+
+        return epochs.IsSynced && !_isFullFlushUnfinished && folder.IsUsable ? journaled : null;
+    }
+
+    private bool IsOutdated(JournaledSegment journaled) =>
+        journaled.Segment != segments.Active || journaled.Truncations != segments.Truncations;
+
+    /// <returns>False when there was nothing to flush.</returns>
+    private bool SyncRecords(bool joinsJournal)
+    {
+        var startedMs = folder.Environment.MonotonicMs;
         var truncations = segments.Truncations;
+        // In this order, the size is not beyond the offset, and a roll in between is noticed.
+        var size = segments.Active.Size;
         var targetOffset = offsets.End;
         var active = segments.Active;
-        var needsFullSync = active != _flushedSegment || truncations != _syncedTruncations || !epochs.IsSynced;
-        if (needsFullSync)
+        var hasNewFiles = active != _flushedSegment || !epochs.IsSynced || _isFullFlushUnfinished;
+        if (hasNewFiles || truncations != _syncedTruncations)
         {
             return SyncAllFiles(long.MaxValue);
         }
 
-        if (targetOffset <= FlushedOffset || !active.TryAcquire())
+        if (targetOffset <= offsets.Flushed || !active.TryAcquire())
         {
             return false;
         }
@@ -157,32 +213,42 @@ internal sealed class LogFlusher(
         try
         {
             active.File.Sync();
-            Interlocked.Increment(ref _recordSyncCount);
         }
         finally
         {
             segments.Release(active);
         }
 
-        // The indexes are not synced, and recovery rebuilds only from the segment that holds the recovery point. So
-        // keep that point below the target offset, at which the next segment may begin.
-        RecordCompletedSync(targetOffset, recoveryPoint: targetOffset - 1, truncations);
+        RecordSyncedRecords(active, size, targetOffset, truncations);
+        policy.OnFlushedUntil(startedMs);
+        if (joinsJournal)
+        {
+            _journal.Join(active, size, truncations);
+        }
+
         return true;
     }
 
     /// <returns>False when there was nothing to flush.</returns>
     private bool SyncAllFiles(long upToOffset)
     {
+        var startedMs = folder.Environment.MonotonicMs;
         var truncations = segments.Truncations;
         var active = segments.Active;
         var targetOffset = Math.Min(upToOffset, offsets.End);
-        var fromOffset = RecoveryPoint;
+        if (_journal.Current is { } journaled && IsOutdated(journaled))
+        {
+            _journal.Leave();
+        }
+
+        var fromOffset = offsets.RecoveryPoint;
         // A truncation must be synced too, even though it leaves no records above the recovery point.
         if (targetOffset <= fromOffset && truncations == _syncedTruncations)
         {
             return false;
         }
 
+        _isFullFlushUnfinished = true;
         SyncSegments(fromOffset, targetOffset);
         folder.SyncIfNew();
         epochs.Sync();
@@ -192,30 +258,54 @@ internal sealed class LogFlusher(
         }
 
         folder.Disk.SyncFolder(folder.FullPath);
+        _isFullFlushUnfinished = false;
         if (targetOffset >= active.BaseOffset)
         {
             _flushedSegment = active;
         }
 
-        RecordCompletedSync(targetOffset, recoveryPoint: targetOffset, truncations);
+        _syncedTruncations = truncations;
+        lock (_progressLock)
+        {
+            // After a concurrent truncation, the synced records may have been replaced.
+            if (truncations == segments.Truncations)
+            {
+                RaiseOffsets(flushed: targetOffset, recoveryPoint: targetOffset);
+            }
+        }
+
+        if (targetOffset < upToOffset)
+        {
+            policy.OnFlushedUntil(startedMs);
+        }
+
         return true;
     }
 
-    private void RecordCompletedSync(long offset, long recoveryPoint, int truncations)
+    private void RecordSyncedRecords(Segment segment, int endPosition, long endOffset, int truncations)
     {
-        Volatile.Write(ref _lastFlushMs, folder.Environment.MonotonicMs);
-        _syncedTruncations = truncations;
-        lock (_recoveryPointLock)
+        lock (_progressLock)
         {
-            // After a concurrent truncation, the synced records may have been replaced.
             if (truncations != segments.Truncations)
             {
                 return;
             }
 
-            Volatile.Write(ref _flushedOffset, Math.Max(_flushedOffset, offset));
-            Volatile.Write(ref _recoveryPoint, Math.Max(_recoveryPoint, recoveryPoint));
+            if (_journal.Current is { } journaled && journaled.Segment == segment)
+            {
+                journaled.DurablePosition = Math.Max(journaled.DurablePosition, endPosition);
+            }
+
+            // The indexes are not synced, and recovery rebuilds only from the segment that holds the recovery point. So
+            // keep that point below the end offset, at which the next segment may begin.
+            RaiseOffsets(flushed: endOffset, recoveryPoint: endOffset - 1);
         }
+    }
+
+    private void RaiseOffsets(long flushed, long recoveryPoint)
+    {
+        offsets.Flushed = Math.Max(offsets.Flushed, flushed);
+        offsets.RecoveryPoint = Math.Max(offsets.RecoveryPoint, recoveryPoint);
     }
 
     private void SyncSegments(long from, long to)

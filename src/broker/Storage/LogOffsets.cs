@@ -1,7 +1,7 @@
 namespace Milena.Storage;
 
 /// <summary>
-/// The offsets that a log's writer publishes to readers on other threads. <see cref="Log"/> describes each.
+/// The offsets that a log's writer and its flushes publish to readers on other threads. <see cref="Log"/> describes each.
 /// </summary>
 internal sealed class LogOffsets(long start, long highWatermark, long end)
 {
@@ -11,6 +11,8 @@ internal sealed class LogOffsets(long start, long highWatermark, long end)
     private long _firstUnstable = None;
     private long _highWatermark = Math.Clamp(highWatermark, start, end);
     private long _end = end;
+    private long _flushed;
+    private long _recoveryPoint;
 
     public long Start { get => Volatile.Read(ref _start); set => Volatile.Write(ref _start, value); }
     public long HighWatermark
@@ -19,6 +21,12 @@ internal sealed class LogOffsets(long start, long highWatermark, long end)
         set => Volatile.Write(ref _highWatermark, value);
     }
     public long End { get => Volatile.Read(ref _end); set => Volatile.Write(ref _end, value); }
+    public long Flushed { get => Volatile.Read(ref _flushed); set => Volatile.Write(ref _flushed, value); }
+    public long RecoveryPoint
+    {
+        get => Volatile.Read(ref _recoveryPoint);
+        set => Volatile.Write(ref _recoveryPoint, value);
+    }
 
     /// <remarks>
     /// Retention may have deleted the start of an open transaction. The offset is then raised to the log start offset,

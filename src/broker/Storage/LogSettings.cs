@@ -52,6 +52,13 @@ public sealed record LogSettings
 
     /// <summary>With <see cref="RemoteStorageEnable"/>, how many bytes stay on the local disk.</summary>
     public long LocalRetentionBytes { get; init; } = AsRetention;
+
+    /// <summary>
+    /// <c>milena.acceptable.loss.ms</c>: how long an acknowledged record may stay unsynced. A topic's default is 0.
+    /// This default is for logs whose owner decides when to flush.
+    /// </summary>
+    public long AcceptableLossMs { get; init; } = long.MaxValue;
+
     public long FlushMessages { get; init; } = long.MaxValue;
     public long FlushMs { get; init; } = long.MaxValue;
     public CleanupPolicies CleanupPolicy { get; init; } = CleanupPolicies.Delete;
@@ -104,6 +111,9 @@ public sealed record LogSettings
     /// the same.
     /// </summary>
     public bool MayShareProducerIds { get; init; }
+
+    /// <summary>Whether no record is acknowledged before it is durable.</summary>
+    public bool SyncsEveryRecord => AcceptableLossMs == 0 || FlushMessages == 1;
 
     /// <summary>The retention limits that apply to the local disk.</summary>
     internal (long Ms, long Bytes) RetentionHere

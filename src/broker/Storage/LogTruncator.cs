@@ -128,7 +128,14 @@ internal sealed class LogTruncator(
         }
     });
 
-    private void RunTruncation(long untouchedBelow, Action truncation) => segments.Change(() =>
+    private void RunTruncation(long untouchedBelow, Action truncation)
+    {
+        // Otherwise a crash could put the journal's records back behind the cut.
+        flusher.LeaveJournal();
+        segments.Change(() => TruncateOrMarkUnfinished(untouchedBelow, truncation));
+    }
+
+    private void TruncateOrMarkUnfinished(long untouchedBelow, Action truncation)
     {
         try
         {
@@ -143,7 +150,7 @@ internal sealed class LogTruncator(
             offsets.HighWatermark = Math.Min(offsets.HighWatermark, untouchedBelow);
             throw;
         }
-    });
+    }
 
     // Remove the last segment first, so that a crash leaves a shorter log, and never a log without its beginning or
     // middle.

@@ -57,9 +57,6 @@ internal sealed class Segment
 
     public int Size => _size;
 
-    /// <summary>Where the padding that <see cref="LogPadder"/> has written ends; 0 if there is none.</summary>
-    public int PaddedLength { get; set; }
-
     /// <summary>-1 when the segment has no timestamps.</summary>
     public long LargestTimestamp => Volatile.Read(ref _largestTimestamp);
 
@@ -144,14 +141,9 @@ internal sealed class Segment
     }
 
     /// <summary>
-    /// Removes padding, and any bytes that a failed write left after the end. If this fails too, the next recovery
-    /// removes them.
+    /// Removes any bytes that a failed write left after the end. If this fails too, the next recovery removes them.
     /// </summary>
-    public void CutToSize()
-    {
-        File.SetLength(_size);
-        PaddedLength = 0;
-    }
+    public void CutToSize() => File.SetLength(_size);
 
     public void Preallocate(int bytes) => File.SetLength(bytes);
 
@@ -345,7 +337,7 @@ internal sealed class Segment
         Offsets.File.Seal();
         Times.File.Seal();
         Transactions.File.Seal();
-        if (trim || PaddedLength > _size)
+        if (trim)
         {
             CutToSize();
         }

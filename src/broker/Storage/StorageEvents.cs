@@ -76,4 +76,7 @@ internal static partial class StorageEvents
     [LoggerMessage(
         17, LogLevel.Warning, "{Path}: the batches after a torn write are not kept, for lack of space or resources")]
     public static partial void CutBatchesNotKept(ILogger logger, string path);
+
+    [LoggerMessage(30, LogLevel.Debug, "{TopicPartition}: the log cannot use the journal now: {Reason}")]
+    public static partial void JournalNotJoined(ILogger logger, TopicPartition topicPartition, string reason);
 }

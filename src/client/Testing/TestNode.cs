@@ -26,7 +26,12 @@ internal sealed class TestNode(
     : IDisposable
 {
     private static readonly string[] Defaults =
-        ["group.initial.rebalance.delay.ms=0", "offsets.topic.num.partitions=1", $"{NodeKeys.DiskReserve}=0"];
+    [
+        "group.initial.rebalance.delay.ms=0",
+        "offsets.topic.num.partitions=1",
+        $"{NodeKeys.DiskReserve}=0",
+        "milena.acceptable.loss.ms=60000",
+    ];
 
     private readonly SemaphoreSlim _stateLock = new(1, 1);
     private readonly ILoggerFactory _logs = options.Log is { } write

@@ -29,12 +29,6 @@ internal sealed record StateTopic(CopyStage Stage, Func<string, IReadOnlyDiction
 
     /// <summary>Whether the records are signed for their log id, so that whoever sets it can replay them.</summary>
     public bool IsSigned { get; init; }
-
-    /// <summary>
-    /// Whether <c>flush.messages</c> defaults to 1. Only for rare changes that nothing repeats. A synced position could
-    /// outlive the records that it counts.
-    /// </summary>
-    public bool IsSynced { get; init; }
 }
 
 /// <summary>

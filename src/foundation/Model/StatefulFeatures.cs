@@ -21,7 +21,7 @@ internal static partial class StatefulFeatures
 
     public static StatefulFeature Schemas { get; } = new("schemas")
     {
-        Topics = [new(CopyStage.Definitions, (name, _) => name == "_schemas") { IsPerSite = true, IsSynced = true }],
+        Topics = [new(CopyStage.Definitions, (name, _) => name == "_schemas") { IsPerSite = true }],
     };
 
     public static StatefulFeature EncryptionKeys { get; } = new("encryption keys")
@@ -31,7 +31,6 @@ internal static partial class StatefulFeatures
             new(CopyStage.Definitions, (name, _) => name == "_schemas_keys")
             {
                 IsPerSite = true,
-                IsSynced = true,
                 MayBeMirrored = true,
             },
         ],
@@ -63,13 +62,11 @@ internal static partial class StatefulFeatures
         [
             new(CopyStage.Positions, (name, _) => name == "_connect-hub")
             {
-                IsSynced = true,
                 IsSigned = true,
                 MayBeMirrored = true,
             },
             new(CopyStage.Definitions, (name, _) => name == "_connect-hub-files")
             {
-                IsSynced = true,
                 MayBeMirrored = true,
             },
         ],
@@ -122,13 +119,13 @@ internal static partial class StatefulFeatures
 
     private static StateTopic[] ConnectorTopics =>
     [
-        new(CopyStage.Jobs, (name, _) => ConnectConfigTopic().IsMatch(name)) { IsPerSite = true, IsSynced = true },
+        new(CopyStage.Jobs, (name, _) => ConnectConfigTopic().IsMatch(name)) { IsPerSite = true },
         new(CopyStage.Jobs, (name, _) => ConnectStatusTopic().IsMatch(name)) { IsPerSite = true },
     ];
 
     private static StateTopic[] SqlTopics =>
     [
-        new(CopyStage.Jobs, (name, _) => IsOfSql(name) && IsCommandTopic(name)) { IsPerSite = true, IsSynced = true },
+        new(CopyStage.Jobs, (name, _) => IsOfSql(name) && IsCommandTopic(name)) { IsPerSite = true },
         new(CopyStage.Records, (name, _) => IsOfSql(name) && IsChangelog(name)) { IsPerSite = true },
         new(CopyStage.Positions, (name, _) => IsOfSql(name) && IsRepartition(name))
         {

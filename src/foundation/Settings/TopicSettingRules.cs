@@ -28,6 +28,9 @@ public static class TopicSettingRules
         ["remote.log.delete.on.disable"] = "false",
     };
 
+    /// <summary>For how long an acknowledged record may be in memory only. Also a broker setting.</summary>
+    public const string AcceptableLoss = "milena.acceptable.loss.ms";
+
     /// <summary>Marks a topic with a service's state, which gains replicas as brokers join.</summary>
     public const string ServiceTopic = "milena.service.topic";
 

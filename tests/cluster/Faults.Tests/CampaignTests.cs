@@ -69,7 +69,7 @@ public sealed class CampaignTests(ITestOutputHelper output)
 
     [SkippableTheory]
     [InlineData("--key-writers 6")]
-    [InlineData("--key-writers 6 --kinds damage --set milena.durable-acks=true")]
+    [InlineData("--key-writers 6 --kinds damage")]
     public void Conditional_appends_and_reads_by_key_are_linearizable_seed_1(string arguments)
     {
         Skip.IfNot(TestProfile.IsNightly, MinutesEach);
@@ -130,33 +130,29 @@ public sealed class CampaignTests(ITestOutputHelper output)
     {
         Skip.IfNot(TestProfile.IsNightly, MinutesEach);
         var result = Run(FaultsOptions.Parse(
-            [
-                "--seconds", $"{NightlySeconds}", "--rate", "300", "--kinds", "damage", "--groups", "all", "--set",
-                "milena.durable-acks=true",
-            ]));
+            ["--seconds", $"{NightlySeconds}", "--rate", "300", "--kinds", "damage", "--groups", "all"]));
         Assert.Empty(result.Violations);
         Assert.True(result.Accepted > 0);
     }
 
     [SkippableFact]
-    public void Without_durable_acknowledgements_a_power_cut_of_all_nodes_loses_records_and_committed_offsets()
+    public void With_an_acceptable_loss_a_power_cut_of_all_nodes_loses_records_but_no_committed_offset()
     {
         Skip.IfNot(TestProfile.IsNightly, "it tests the power cut for a minute; PROFILE=nightly has it");
         Skip.If(Nodes.SmallDisk.WhyNot is not null, Nodes.SmallDisk.WhyNot);
-        var result = Run(new FaultsOptions { Seconds = 1, Seed = 1, Rate = 300, Kinds = ["power-cut-all"] });
+        var result = Run(FaultsOptions.Parse(
+            ["--seconds", "1", "--rate", "300", "--kinds", "power-cut-all", "--set", "milena.acceptable.loss.ms=600000"]));
         Assert.Contains(result.Violations, violation => violation.Kind == ViolationKind.Lost);
-        Assert.Contains(result.Violations, violation => violation.Kind == ViolationKind.CommitLost);
+        Assert.DoesNotContain(result.Violations, violation => violation.Kind == ViolationKind.CommitLost);
     }
 
     [SkippableFact]
-    public void With_acks_1_a_leader_paused_ahead_of_its_followers_loses_records_and_the_checker_says_which()
+    public void With_acks_1_a_leader_paused_ahead_of_its_followers_loses_nothing()
     {
-        Skip.IfNot(TestProfile.IsNightly, "it tests the checker for half a minute; PROFILE=nightly has it");
+        Skip.IfNot(TestProfile.IsNightly, "it pauses a leader for half a minute; PROFILE=nightly has it");
         var result = Run(new FaultsOptions { Seconds = 1, Seed = 1, Acks = 1 });
-        var lost = result.Violations.Where(violation => violation.Kind == ViolationKind.Lost).ToList();
-        Assert.NotEmpty(lost);
-        var outcome = Assert.Single(result.Outcomes);
-        Assert.All(lost, violation => Assert.Contains(violation, outcome.Violations));
+        Assert.DoesNotContain(result.Violations, violation => violation.Kind == ViolationKind.Lost);
+        Assert.True(result.Accepted > 0);
     }
 
     [SkippableFact]

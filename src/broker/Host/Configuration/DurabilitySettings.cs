@@ -11,10 +11,7 @@ namespace Milena.Host.Configuration;
 /// </summary>
 public static class DurabilitySettings
 {
-    /// <summary>
-    /// Whether records are on disk before they are acknowledged, in every topic that does not set <c>flush.messages</c>
-    /// itself.
-    /// </summary>
+    /// <summary>May only be true, which is how every node works.</summary>
     public const string DurableAcks = "milena.durable-acks";
 
     public const string ScrubBytesPerSecond = "milena.scrub.bytes-per-second";
@@ -25,8 +22,6 @@ public static class DurabilitySettings
     /// to 7, or <c>topic-0</c> for all of a partition.
     /// </summary>
     public const string AcceptLoss = "milena.repair.accept-loss";
-
-    private const string FlushMessages = "log.flush.interval.messages";
 
     internal static IReadOnlyList<string> Keys { get; } =
         [DurableAcks, ScrubBytesPerSecond, ScrubIntervalMs, AcceptLoss];
@@ -46,24 +41,14 @@ public static class DurabilitySettings
         };
     }
 
-    /// <summary>
-    /// Implements <see cref="DurableAcks"/> by setting the broker default of <c>flush.messages</c> to 1. This also
-    /// covers the platform's internal state, which is stored in topics, and lets Kafka's tools show the value's source.
-    /// </summary>
-    internal static void ApplyDurableAcks(Dictionary<string, string> nodeSettings, Dictionary<string, string> kafka)
+    internal static void CheckDurableAcks(Dictionary<string, string> nodeSettings)
     {
-        if (!nodeSettings.Flag(DurableAcks, @default: false))
-        {
-            return;
-        }
-
-        if (kafka.TryGetValue(FlushMessages, out var messages) && messages.Trim() != "1")
+        if (!nodeSettings.Flag(DurableAcks, @default: true))
         {
             throw new StartupException(
-                $"{DurableAcks} flushes every record, and {FlushMessages} is {messages}. Remove one of the two settings.");
+                $"{DurableAcks}=false is not supported: acknowledgements wait for the disk. Remove the setting. If a "
+                + $"power cut may take the records of the last second, set {TopicSettingRules.AcceptableLoss}=1000.");
         }
-
-        kafka[FlushMessages] = "1";
     }
 
     private static bool HasOffsets(string loss) => loss.Contains(':', StringComparison.Ordinal);

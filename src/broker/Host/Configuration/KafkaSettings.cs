@@ -24,7 +24,7 @@ internal static class KafkaSettings
             }
         }
 
-        DurabilitySettings.ApplyDurableAcks(given.Own, kafka);
+        DurabilitySettings.CheckDurableAcks(given.Own);
         List<string> corrections = [.. InternalTopicSettings.Correct(kafka), .. AssignorSettings.Correct(kafka)];
         if (kafka.GetValueOrDefault("replica.selector.class") is { Length: > 0 } selector
             && !selector.EndsWith(".RackAwareReplicaSelector", StringComparison.Ordinal))

@@ -94,14 +94,7 @@ public sealed class ConfigResolver(StaticSettings settings, int brokerId)
     private ConfigSynonym FindInheritedValue(MetadataImage image, string resource, SettingDefinition definition) =>
         definition.BrokerSynonyms
             .SelectMany(synonym => ListBrokerLayers(image, synonym))
-            .FirstOrDefault(new ConfigSynonym(definition.Name, GetDefault(resource, definition), ConfigSource.Default));
-
-    /// <summary>Unlike a setting at creation, a default also reaches the service topics that exist already.</summary>
-    private static string? GetDefault(string resource, SettingDefinition definition)
-    {
-        var isSynced = definition.Name == "flush.messages" && StatefulFeatures.FindTopic(resource)?.IsSynced == true;
-        return isSynced ? "1" : definition.Default;
-    }
+            .FirstOrDefault(new ConfigSynonym(definition.Name, definition.Default, ConfigSource.Default));
 
     /// <summary>The effective value of a setting of this broker.</summary>
     public ResolvedConfig Broker(MetadataImage image, SettingDefinition definition)

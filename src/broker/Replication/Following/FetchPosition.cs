@@ -29,7 +29,7 @@ public sealed record FetchPosition(int LeaderEpoch, long Offset, int LastEpoch)
 public readonly record struct FollowResult(ErrorCode Error, FetchPosition? Next, string? Message = null)
 {
     /// <summary>
-    /// The flush that must end before a fetch may report the new position; null if <c>flush.messages</c> asks for none.
+    /// The flush that must end before a fetch may report the new position; null if none is needed.
     /// </summary>
     public Task? Flushed { get; init; }
 }

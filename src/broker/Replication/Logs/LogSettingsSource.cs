@@ -51,6 +51,7 @@ public sealed class LogSettingsSource(MetadataStore metadata, ConfigResolver con
             RemoteLogCopyDisable = bool.Parse(GetString("remote.log.copy.disable")),
             LocalRetentionMs = GetLong("local.retention.ms"),
             LocalRetentionBytes = GetLong("local.retention.bytes"),
+            AcceptableLossMs = HoldsServiceState() ? 0 : GetLong(TopicSettingRules.AcceptableLoss),
             FlushMessages = GetLong("flush.messages"),
             FlushMs = GetLong("flush.ms"),
             CleanupPolicy = effectivePolicies,
@@ -76,6 +77,11 @@ public sealed class LogSettingsSource(MetadataStore metadata, ConfigResolver con
             ?? throw new InvalidOperationException($"The setting {name} has no value.");
 
         long GetLong(string name) => long.Parse(GetString(name), CultureInfo.InvariantCulture);
+
+        bool HoldsServiceState() =>
+            TopicNames.IsInternal(topic)
+            || bool.Parse(GetString(TopicSettingRules.ServiceTopic))
+            || StatefulFeatures.FindTopic(topic) is not null;
 
         long GetRetentionLimit(string name) => keepsRecordsForever ? LogSettings.Unlimited : GetLong(name);
 

@@ -25,7 +25,7 @@ public sealed class ReplicaLogs(
     private static readonly HashSet<string> NoPaths = [];
 
     private readonly Dictionary<string, Flusher> _flushers = directories.All.ToDictionary(
-        directory => directory.FullPath, directory => new Flusher(directories.Threads, directory.Clock, shortages));
+        directory => directory.FullPath, directory => new Flusher(directory, directories.Threads, shortages));
 
     /// <summary>
     /// Truncations have their own thread, so that they do not queue behind flushes: a follower cannot change its role
@@ -161,13 +161,24 @@ public sealed class ReplicaLogs(
         directories.RunInBackgroundAsync(() => directories.Delete(partition, topicId));
 
     /// <summary>
-    /// Queues a background flush if <c>flush.ms</c> or a segment roll calls for one. No acknowledgement waits for it.
+    /// Queues the background flush that a segment roll, <c>flush.ms</c> or <c>milena.acceptable.loss.ms</c> calls for.
+    /// No acknowledgement waits for it.
     /// </summary>
     public void FlushIfDue(Log log)
     {
-        if (!log.MustFlush && log.FlushDue && log.Failure is null)
+        if (log.MustFlush || log.Failure is not null)
+        {
+            return;
+        }
+
+        if (log.FlushDue)
         {
             _ = FlushAsync(log);
+        }
+
+        if (log.FlushedOffset < log.LogEndOffset)
+        {
+            GetFlusher(log).FlushWithinAcceptableLoss(log);
         }
     }
 
@@ -179,7 +190,14 @@ public sealed class ReplicaLogs(
     /// <returns><inheritdoc cref="Flusher.FlushAsync" path="/returns"/></returns>
     public Task FlushRecordsAsync(Log log) => GetFlusher(log).FlushRecordsAsync(log);
 
-    private Flusher GetFlusher(Log log) => _flushers[Path.GetDirectoryName(log.Folder)!];
+    /// <inheritdoc cref="Flusher.FlushRecords"/>
+    internal void FlushRecords(Log log, FlushCallback onEnded) => GetFlusher(log).FlushRecords(log, onEnded);
+
+    /// <summary>How long the slowest directory's quickest recent flush took.</summary>
+    internal TimeSpan SyncTime => _flushers.Values.Max(flusher => flusher.SyncTime);
+
+    private Flusher GetFlusher(Log log) =>
+        _flushers.GetAlternateLookup<ReadOnlySpan<char>>()[Path.GetDirectoryName(log.Folder.AsSpan())];
 
     /// <inheritdoc cref="Log.AdoptPurgedOffset"/>
     public Task AdoptPurgedOffsetAsync(Log log, long ofLeader) =>

@@ -26,7 +26,6 @@ internal sealed class LeaderAppends(
     }
 
     private const short AcksAll = -1;
-    private const short AcksLeader = 1;
 
     /// <summary>The appends that wait for a shared write. They are neither validated nor written yet.</summary>
     private readonly Queue<Append> _gatheredAppends = new();
@@ -350,23 +349,16 @@ internal sealed class LeaderAppends(
     {
         var outcome =
             new AppendOutcome(ErrorCode.None, result.BaseOffset, result.LogStartOffset, result.LogAppendTimeMs);
-        var acknowledgeableOffset = leader.UpdateAcknowledgeableOffset();
         // A duplicate batch may already be committed. Complete it at once: in the queue it would wait, and perhaps
         // fail, with uncommitted batches.
-        var queue = append.Acks switch
-        {
-            AcksAll when result.LastOffset >= replica.HighWatermark => acks.Uncommitted,
-            AcksLeader when result.LastOffset >= acknowledgeableOffset => acks.Unflushed,
-            _ => null,
-        };
-        if (queue is null)
+        if (append.Acks != AcksAll || result.LastOffset < replica.HighWatermark)
         {
             append.Reply.Complete(outcome);
         }
         else
         {
             append.Reply.ReleaseBatch();
-            queue.Add(result.LastOffset + 1, outcome, append.Reply, host.NowMs + append.TimeoutMs);
+            acks.Uncommitted.Add(result.LastOffset + 1, outcome, append.Reply, host.NowMs + append.TimeoutMs);
         }
     }
 }

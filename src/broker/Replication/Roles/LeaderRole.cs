@@ -2,7 +2,6 @@ using Akka.Actor;
 using Akka.Event;
 using Milena.Metadata.Image;
 using Milena.Model;
-using Milena.Threading;
 
 namespace Milena.Replication;
 
@@ -39,14 +38,12 @@ internal sealed class LeaderRole(
     private const long LongAgoMs = long.MinValue / 2;
 
     /// <summary>
-    /// The offset up to which the leader's own log counts for acknowledgements. This is the log end offset, except
-    /// while <c>flush.messages</c> requires a flush first.
+    /// The offset up to which the leader's own log counts for the high watermark: the flushed offset, or the log end
+    /// offset within the topic's acceptable loss.
     /// </summary>
     private long _acknowledgeableOffset;
     private bool _isFlushing;
-
-    /// <summary>The event loop that has run the actor most recently for a flush; null if none has.</summary>
-    private EventLoop? _loop;
+    private FlushReport? _flushReport;
     private long _handedOverMs = LongAgoMs;
 
     /// <summary>Starts to lead. The start of the epoch must be persisted.</summary>
@@ -102,14 +99,6 @@ internal sealed class LeaderRole(
         }
 
         UpdateLocalProgress(leader);
-    }
-
-    /// <returns>The offset below which an append with acks=1 may be acknowledged.</returns>
-    public long UpdateAcknowledgeableOffset()
-    {
-        var log = replica.Log;
-        _acknowledgeableOffset = log.MustFlush ? Math.Max(_acknowledgeableOffset, log.FlushedOffset) : log.LogEndOffset;
-        return _acknowledgeableOffset;
     }
 
     /// <summary>The leader's log has a new end.</summary>
@@ -225,7 +214,6 @@ internal sealed class LeaderRole(
     {
         var log = replica.Log;
         var acknowledgeableOffset = UpdateAcknowledgeableOffset();
-        acks.Unflushed.CompleteUpTo(acknowledgeableOffset);
         leader.Appended(log.LogEndOffset, acknowledgeableOffset);
         MoveHighWatermark(leader);
         if (acknowledgeableOffset < log.LogEndOffset && !_isFlushing && log.Failure is null)
@@ -234,30 +222,19 @@ internal sealed class LeaderRole(
         }
     }
 
-    /// <summary>
-    /// The result is sent from an event loop, so that the actor runs there. Otherwise two threads of the pool would
-    /// have to wake between the sync and the responses.
-    /// </summary>
+    private long UpdateAcknowledgeableOffset()
+    {
+        var log = replica.Log;
+        _acknowledgeableOffset = log.MustFlush ? Math.Max(_acknowledgeableOffset, log.FlushedOffset) : log.LogEndOffset;
+        return _acknowledgeableOffset;
+    }
+
     private void StartFlush()
     {
         _isFlushing = true;
-        _loop = EventLoop.ForCurrentThread ?? _loop;
-        var flush = host.Logs.FlushRecordsAsync(replica.Log);
-        if (_loop is null)
-        {
-            _ = ReportFlushAsync(flush);
-            return;
-        }
-
-        _ = _loop.RunAsync(async () =>
-        {
-            await flush.ConfigureAwait(
-                ConfigureAwaitOptions.SuppressThrowing | ConfigureAwaitOptions.ContinueOnCapturedContext);
-            await ReportFlushAsync(flush);
-        });
+        _flushReport ??= new FlushReport(replica.Actor, Flushed.Instance);
+        host.Logs.FlushRecords(replica.Log, _flushReport.BindToCurrentLoop());
     }
-
-    private Task ReportFlushAsync(Task flush) => flush.PipeTo(replica.Actor, success: () => Flushed.Instance);
 
     private void MoveHighWatermark(PartitionLeader leader)
     {

@@ -19,19 +19,12 @@ internal sealed class PendingAcks(ReplicaHost host, ITimerScheduler timers)
 
     private bool _isTimerRunning;
 
-    /// <summary>Appends with acks=all, which wait for the high watermark.</summary>
+    /// <summary>The appends that wait for the high watermark.</summary>
     public PendingAppends Uncommitted { get; } = new();
 
-    /// <summary>Appends with acks=1, which wait for the flush that <c>flush.messages</c> demands.</summary>
-    public PendingAppends Unflushed { get; } = new();
+    public int Count => Uncommitted.Count;
 
-    public int Count => Uncommitted.Count + Unflushed.Count;
-
-    public void FailAll(ErrorCode error)
-    {
-        Uncommitted.FailAll(error);
-        Unflushed.FailAll(error);
-    }
+    public void FailAll(ErrorCode error) => Uncommitted.FailAll(error);
 
     public void EnsureTimer()
     {
@@ -44,9 +37,7 @@ internal sealed class PendingAcks(ReplicaHost host, ITimerScheduler timers)
     public void OnTimeoutDue()
     {
         var now = host.NowMs;
-        var nextUncommitted = Uncommitted.Expire(now) ?? long.MaxValue;
-        var nextUnflushed = Unflushed.Expire(now) ?? long.MaxValue;
-        var nextDeadline = Math.Min(nextUncommitted, nextUnflushed);
+        var nextDeadline = Uncommitted.Expire(now) ?? long.MaxValue;
         _isTimerRunning = nextDeadline < long.MaxValue;
         if (!_isTimerRunning)
         {

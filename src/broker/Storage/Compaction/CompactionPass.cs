@@ -45,7 +45,7 @@ internal sealed class CompactionPass(
     {
         var lastBatches = log.Compaction.LastBatchesOfProducers();
         // Flush first. Records are removed because of newer records or transaction markers, so a power cut must not
-        // lose those afterwards.
+        // lose those afterwards. The flush also takes the sealed segments out of the journal.
         log.Flush();
         var transactions = new CleanerTransactions(log.AbortedTransactions(0, cleanable.DirtyUntil));
         var maxKeys = cleanable.DirtyUntil - cleanable.DirtyFrom;

@@ -48,6 +48,8 @@ internal sealed class SegmentRepair(
         var restore = new LogRestore(log, oldSegments, keepsIntactBatches: !copiesAll, states, truncations);
         try
         {
+            // Otherwise a crash could write the journal's records into a replacement, at the old file's positions.
+            flusher.LeaveJournal();
             new ProducerRebuild(folder.Environment, folder.FullPath, allSegments, states)
                 .Run(oldSegments[0].Segment.BaseOffset, force: true);
             return restore;

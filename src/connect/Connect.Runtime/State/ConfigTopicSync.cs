@@ -6,7 +6,7 @@ namespace Milena.Connect.Runtime;
 
 /// <summary>
 /// Makes the brokers sync the config topic before they acknowledge, because nothing repeats a lost configuration.
-/// Milena's brokers do that by default only for the usual names, and Kafka's never.
+/// Kafka's brokers do not by default, and Milena's know only the usual names as exempt from an acceptable loss.
 /// </summary>
 internal static partial class ConfigTopicSync
 {

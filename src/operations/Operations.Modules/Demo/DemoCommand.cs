@@ -7,6 +7,7 @@ using Milena.Host.Configuration;
 using Milena.Host.Modules;
 using Milena.Operations.Modules.Consoles;
 using Milena.Sql.Modules;
+using Milena.Settings;
 
 namespace Milena.Operations.Modules.Demo;
 
@@ -29,10 +30,15 @@ internal sealed class DemoCommand(IReadOnlyList<NodeModule> modules) : ICommand
     public async Task<int> RunAsync(IReadOnlyList<string> arguments, Terminal terminal)
     {
         var commandLine = CommandLine.Parse(modules, arguments);
-        // Log only warnings in a demo. The user's settings come later in the list, so they override this.
+        // The user's settings come later in the list, so they override these.
         commandLine = commandLine with
         {
-            Settings = [KeyValuePair.Create(NodeKeys.LogLevel, "warning"), .. commandLine.Settings],
+            Settings =
+            [
+                KeyValuePair.Create(NodeKeys.LogLevel, "warning"),
+                KeyValuePair.Create(TopicSettingRules.AcceptableLoss, "60000"),
+                .. commandLine.Settings,
+            ],
         };
         var hasDataFolder = commandLine.Settings.Any(
             setting => setting.Key is NodeKeys.Data or "log.dirs" or "log.dir");

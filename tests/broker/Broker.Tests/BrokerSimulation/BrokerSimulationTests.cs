@@ -11,7 +11,7 @@ public sealed class BrokerSimulationTests
     [Fact]
     public async Task No_seed_breaks_a_guarantee_and_a_seed_replays_in_another_process()
     {
-        var seeds = TestProfile.Seeds(usual: 6, nightly: 500).Select(seed => $"{seed}").ToArray();
+        var seeds = TestProfile.Seeds(usual: 4, nightly: 500).Select(seed => $"{seed}").ToArray();
 
         var all = await RunSimulatorAsync(seeds);
         Assert.True(all.ExitCode == 0, all.Text);
@@ -23,6 +23,16 @@ public sealed class BrokerSimulationTests
         Assert.Equal(
             [results[^1], results[^2]],
             replayed.Output.Split(Environment.NewLine, StringSplitOptions.RemoveEmptyEntries));
+    }
+
+    [Fact]
+    public async Task Power_cuts_of_all_nodes_lose_nothing_with_default_settings()
+    {
+        var seeds = TestProfile.Seeds(usual: 2, nightly: 300).Select(seed => $"{seed}");
+
+        var result = await RunSimulatorAsync([SimulatorProgram.PowerCutsOption, .. seeds]);
+
+        Assert.True(result.ExitCode == 0, result.Text);
     }
 
     [Fact]

@@ -39,11 +39,6 @@ internal sealed class PowerCutProbe(SimulatedCluster cluster)
         // The files of an interrupted log may differ from its state in memory.
         foreach (var log in broker.Replicas.Logs.All.Where(log => log is { Failure: null, IsClosed: false }))
         {
-            if (log.Segments.Active.PaddedLength > 0)
-            {
-                World.Log($"The probe of {broker.Process} covers the padding of {log.TopicPartition}");
-            }
-
             var recovered = copy.Logs[log.TopicPartition];
             var problem = FindLoss(log, recovered);
 

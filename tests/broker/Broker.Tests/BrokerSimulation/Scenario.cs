@@ -1,8 +1,12 @@
 namespace Milena.Broker.Tests.BrokerSimulation;
 
 /// <summary>One run: starts a cluster and its workloads, injects faults, and checks the recovered cluster.</summary>
-internal sealed class Scenario(SimulationLoop loop) : IScenario
+/// <param name="cutsAllPower">Whether to use default durability, and to cut the power of all nodes often.</param>
+internal sealed class Scenario(SimulationLoop loop, bool cutsAllPower) : IScenario
 {
+    private static readonly FaultKind[] PowerCutsOfAll =
+        [FaultKind.PowerCutOfAll, FaultKind.PowerCutOfAllWithDamagedJournal, FaultKind.PowerCutOfAllWithFullDisks];
+
     private static readonly TimeSpan WarmUp = TimeSpan.FromSeconds(2);
     private static readonly TimeSpan FaultPeriod = TimeSpan.FromSeconds(40);
 
@@ -13,7 +17,8 @@ internal sealed class Scenario(SimulationLoop loop) : IScenario
 
     public async Task RunAsync()
     {
-        var cluster = new SimulatedCluster(loop, ClusterOptions.ChooseForFaults(loop.Random));
+        var options = ClusterOptions.ChooseForFaults(loop.Random);
+        var cluster = new SimulatedCluster(loop, cutsAllPower ? options with { AcceptsLoss = false } : options);
         loop.World.Log($"{cluster.Options}");
         cluster.StartNodes();
         await _phases.WaitForNoProblemAsync("the start", cluster.FindMissingRedundancy);
@@ -25,7 +30,7 @@ internal sealed class Scenario(SimulationLoop loop) : IScenario
         loop.World.Spawn(new PowerCutProbe(cluster).RunAsync);
         await loop.World.DelayAsync(WarmUp);
 
-        _faults = new FaultSchedule(cluster);
+        _faults = new FaultSchedule(cluster, cutsAllPower ? PowerCutsOfAll : []);
         var lastFaults = await _faults.StartFaultsAsync(FaultPeriod);
         await _phases.AwaitAsync("the end of the faults", Task.WhenAll(lastFaults), cluster.FindMissingRedundancy);
         cluster.HaveFaultsEnded = true;

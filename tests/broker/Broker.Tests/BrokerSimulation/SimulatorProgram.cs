@@ -11,11 +11,12 @@ internal static class SimulatorProgram
     public const string StepsOption = "--steps";
     public const string ScaleOption = "--scale";
     public const string ReplacedLeaderOption = "--replaced-leader";
+    public const string PowerCutsOption = "--power-cuts";
     public const string RealTimerOption = "--start-real-timer";
     public const string RealThreadOption = "--start-real-thread";
 
     private static readonly string[] Options =
-        [TraceOption, StepsOption, ScaleOption, ReplacedLeaderOption, RealTimerOption, RealThreadOption];
+        [TraceOption, StepsOption, ScaleOption, ReplacedLeaderOption, PowerCutsOption, RealTimerOption, RealThreadOption];
 
     /// <summary>Real time. No step takes nearly as long, even on a busy machine.</summary>
     private static readonly TimeSpan MaxStepDuration = TimeSpan.FromMinutes(1);
@@ -38,6 +39,7 @@ internal static class SimulatorProgram
             Console.Error.WriteLine($"usage: dotnet {AssemblyPath} SEED|FIRST-LAST... [{TraceOption}|{StepsOption}]");
             Console.Error.WriteLine($"       dotnet {AssemblyPath} {ScaleOption} BROKERS... [{TraceOption}]");
             Console.Error.WriteLine($"       dotnet {AssemblyPath} {ReplacedLeaderOption} SEED... [{TraceOption}]");
+            Console.Error.WriteLine($"       dotnet {AssemblyPath} {PowerCutsOption} SEED... [{TraceOption}]");
             return 2;
         }
 
@@ -113,8 +115,9 @@ internal static class SimulatorProgram
         // Print the seed first, because a broken invariant of the broker ends the process.
         Console.Write($"seed {seed}: ");
         var loop = new SimulationLoop(seed, ParseTraceLevel(options));
-        IScenario scenario =
-            options.Contains(ReplacedLeaderOption) ? new ReplacedLeaderScenario(loop) : new Scenario(loop);
+        IScenario scenario = options.Contains(ReplacedLeaderOption)
+            ? new ReplacedLeaderScenario(loop)
+            : new Scenario(loop, cutsAllPower: options.Contains(PowerCutsOption));
         loop.World.Post(() => EscapeIfAsked(options));
         loop.Run(scenario.RunAsync);
         Console.WriteLine(
@@ -129,7 +132,7 @@ internal static class SimulatorProgram
     }
 
     private static string FormatSeed(int seed, List<string> options) =>
-        options.Contains(ReplacedLeaderOption) ? $"{ReplacedLeaderOption} {seed}" : $"{seed}";
+        string.Join(' ', options.Intersect([ReplacedLeaderOption, PowerCutsOption]).Append($"{seed}"));
 
     /// <summary>For the tests of <see cref="EscapeDetector"/>.</summary>
     private static void EscapeIfAsked(List<string> options)

@@ -52,7 +52,7 @@ public sealed class BatchAppenderTests
         await _schemas.Refreshing.Task.InTime();
         var abort = new ReplicaActor.Append(
             Batches.Marker(Producer, epoch: 0, commit: false),
-            Acks: 1,
+            Acks: 0,
             new AppendCompletion(),
             Origin: AppendOrigin.Coordinator);
         node.Find(Orders)!.Actor.Tell(abort, ActorRefs.NoSender);

@@ -67,7 +67,7 @@ public sealed class CompactedReplicaTests
 
         // The high watermark stays at the end of the first segment, so one fetch reaches it.
         cluster.Network.Cut(1, 3);
-        await cluster.Nodes[1].AppendAsync(moved, Batch("bob", "here"), acks: 1);
+        await cluster.Nodes[1].AppendAsync(moved, Batch("bob", "here"), acks: 0);
         await Wait.UntilAsync(() => cluster.Nodes[1].Find(moved)!.Log.CleanedOffset == batchesPerSegment);
 
         cluster.Controller.BeginReassignment(moved, [1, 3, 2]);

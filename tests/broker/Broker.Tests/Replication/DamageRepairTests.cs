@@ -166,7 +166,7 @@ public sealed partial class DamageRepairTests
         var last = cluster.StartNode(3);
         await cluster.WhenAsync(
             "broker 3 reports its loss", () => last.Host.Repairs.Damage.Any(damage => damage.Range.To == 30));
-        Assert.NotEqual(ErrorCode.None, (await last.AppendAsync(Orders, Batches.Plain(), acks: 1)).Error);
+        Assert.NotEqual(ErrorCode.None, (await last.AppendAsync(Orders, Batches.Plain(), acks: 0)).Error);
         cluster.StartNode(1);
         cluster.StartNode(2);
         await cluster.WaitUntilInSyncAsync(Orders);

@@ -82,12 +82,12 @@ public sealed class DiskReserveLeadershipTests
     {
         await using var cluster = await StartAsync();
         SetFreeSpace(cluster, 2, (Reserve / 2) - 1);
-        Assert.Equal(ErrorCode.None, (await cluster.Nodes[1].AppendAsync(Orders, Batches.Plain(), acks: 1)).Error);
+        Assert.Equal(ErrorCode.None, (await cluster.Nodes[1].AppendAsync(Orders, Batches.Plain(), acks: 0)).Error);
         SetFreeSpace(cluster, 1, Reserve - 1);
         await cluster.WhenAsync("broker 3 leads", async () =>
         {
             // Each rejected append makes the leader look for a successor again.
-            await cluster.Nodes[1].AppendAsync(Orders, Batches.Plain(), acks: 1);
+            await cluster.Nodes[1].AppendAsync(Orders, Batches.Plain(), acks: 0);
             return cluster.Controller.Find(Orders).Leader == 3;
         });
         await cluster.WhenAsync(

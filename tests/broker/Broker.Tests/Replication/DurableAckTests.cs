@@ -5,27 +5,25 @@ using Milena.Support;
 
 namespace Milena.Broker.Tests.Replication;
 
-/// <summary>Topics with <c>flush.messages</c>: what is acknowledged is on disk.</summary>
+/// <summary>What is acknowledged is on disk, unless the topic accepts a loss.</summary>
 public sealed class DurableAckTests
 {
-    private const string FlushMessages = "log.flush.interval.messages";
+    private static readonly (string, string) AcceptsLoss = ("milena.acceptable.loss.ms", "3600000");
     private static readonly TopicPartition Orders = new(TestCluster.Topic, 0);
 
     public static TheoryData<int> Seeds() => [.. TestProfile.Seeds(4, 40)];
 
     [Theory]
-    [InlineData(1, 1)]
-    [InlineData(-1, 1)]
-    [InlineData(-1, 2)]
-    public async Task Acks_wait_for_the_fsync_and_appends_made_meanwhile_share_the_next_one(
-        short acks, int slowBroker)
+    [InlineData(1)]
+    [InlineData(2)]
+    public async Task Acks_wait_for_the_fsync_and_appends_made_meanwhile_share_the_next_one(int slowBroker)
     {
-        await using var cluster = await StartAsync(flushMessages: 1);
+        await using var cluster = await StartAsync();
         var leader = cluster.Nodes[1];
         using var sync = new HeldSync(cluster.DiskOf(slowBroker));
-        List<Task<AppendOutcome>> appends = [leader.AppendAsync(Orders, Batches.Plain(), acks)];
+        List<Task<AppendOutcome>> appends = [leader.AppendAsync(Orders, Batches.Plain())];
         await sync.Began;
-        appends.AddRange(Enumerable.Range(0, 20).Select(_ => leader.AppendAsync(Orders, Batches.Plain(), acks)));
+        appends.AddRange(Enumerable.Range(0, 20).Select(_ => leader.AppendAsync(Orders, Batches.Plain())));
         Assert.Equal(22, await leader.BarrierAsync(Orders));
         await cluster.WhenAsync("broker 3 has flushed everything", () => leader.Find(Orders)!.FollowerEnd(3) == 22);
         await leader.BarrierAsync(Orders);
@@ -39,11 +37,11 @@ public sealed class DurableAckTests
     [Fact]
     public async Task Only_the_append_that_reaches_flush_messages_waits_for_the_fsync()
     {
-        await using var cluster = await StartAsync(flushMessages: 4);
+        await using var cluster = await StartAsync(AcceptsLoss, ("log.flush.interval.messages", "4"));
         var leader = cluster.Nodes[1];
         using var sync = new HeldSync(cluster.DiskOf(1));
         await cluster.AppendAsync(Orders, Batches.Plain(records: 2));
-        var reaching = leader.AppendAsync(Orders, Batches.Plain(), acks: 1);
+        var reaching = leader.AppendAsync(Orders, Batches.Plain());
         await sync.Began;
         await leader.BarrierAsync(Orders);
         Assert.False(reaching.IsCompleted);
@@ -52,13 +50,86 @@ public sealed class DurableAckTests
     }
 
     [Fact]
+    public async Task Within_the_acceptable_loss_only_transactions_wait_for_the_disk()
+    {
+        await using var cluster = await StartAsync(AcceptsLoss);
+        var leader = cluster.Nodes[1];
+        using var sync = new HeldSync(cluster.DiskOf(2));
+        await cluster.AppendAsync(Orders, Batches.Plain());
+        Assert.Equal(0, sync.Count);
+
+        var transactional = leader.AppendAsync(Orders, Batches.Idempotent(7, 0, 0, transactional: true));
+        await sync.Began;
+        await leader.BarrierAsync(Orders);
+
+        Assert.False(transactional.IsCompleted);
+        sync.Release();
+        Assert.Equal(ErrorCode.None, (await transactional).Error);
+    }
+
+    [Theory]
+    [InlineData("orders", 3_600_000)]
+    [InlineData(TopicNames.ConsumerOffsets, 0)]
+    [InlineData(TopicNames.TransactionState, 0)]
+    [InlineData(TopicNames.ShareGroupState, 0)]
+    [InlineData("_schemas", 0)]
+    [InlineData("connect-offsets", 0)]
+    public async Task An_acceptable_loss_never_reaches_the_state_of_the_platform(string topic, long expectedMs)
+    {
+        await using var cluster = await StartAsync(AcceptsLoss);
+
+        var settings = cluster.Nodes[1].Host.Metadata.SettingsOf(new TopicPartition(topic, 0));
+
+        Assert.Equal(expectedMs, settings.AcceptableLossMs);
+    }
+
+    [Fact]
+    public async Task Records_within_the_acceptable_loss_are_synced_in_the_background()
+    {
+        await using var cluster = await StartAsync(("milena.acceptable.loss.ms", "400"));
+        using var sync = new HeldSync(cluster.DiskOf(1));
+
+        var append = cluster.Nodes[1].AppendAsync(Orders, Batches.Plain());
+
+        await sync.Began;
+        sync.Release();
+        Assert.Equal(ErrorCode.None, (await append).Error);
+    }
+
+    [Fact]
+    public async Task A_follower_with_a_slow_disk_leaves_the_ISR_and_returns_when_the_disk_is_quick_again()
+    {
+        await using var cluster = await StartAsync();
+        var leader = cluster.Nodes[1];
+        cluster.DiskOf(3).Fault = (operation, path) => Thread.Sleep(IsSyncOfRecords(operation, path) ? 150 : 0);
+
+        await AppendUntilAsync(isr => !isr.Contains(3));
+        cluster.DiskOf(3).Fault = null;
+        await AppendUntilAsync(isr => isr.Contains(3));
+
+        Assert.Equal(leader.Find(Orders)!.Log.LogEndOffset, cluster.Nodes[3].Find(Orders)!.Log.FlushedOffset);
+
+        async Task AppendUntilAsync(Func<IEnumerable<int>, bool> condition)
+        {
+            var timeout = Wait.Token();
+            while (!condition(leader.Host.Metadata.RegistrationOf(leader.Find(Orders)!.Id)!.Isr))
+            {
+                timeout.ThrowIfCancellationRequested();
+                await cluster.AppendAsync(Orders, Batches.Plain());
+            }
+
+            await cluster.AppendAsync(Orders, Batches.Plain());
+        }
+    }
+
+    [Fact]
     public async Task A_duplicate_batch_waits_for_the_fsync_of_the_original()
     {
-        await using var cluster = await StartAsync(flushMessages: 1);
+        await using var cluster = await StartAsync();
         var leader = cluster.Nodes[1];
         using var sync = new HeldSync(cluster.DiskOf(1));
         var appends = Enumerable.Range(0, 2)
-            .Select(_ => leader.AppendAsync(Orders, Batches.Idempotent(7, 0, 0), acks: 1))
+            .Select(_ => leader.AppendAsync(Orders, Batches.Idempotent(7, 0, 0)))
             .ToList();
         await sync.Began;
         Assert.Equal(2, await leader.BarrierAsync(Orders));
@@ -70,7 +141,7 @@ public sealed class DurableAckTests
     [Fact]
     public async Task A_slow_fsync_on_a_follower_does_not_block_other_partitions()
     {
-        await using var cluster = await StartAsync(flushMessages: 1);
+        await using var cluster = await StartAsync();
         var other = new TopicPartition("other", 0);
         cluster.Controller.CreateTopic(other.Topic, 1, TestCluster.Ids);
         using var sync = new HeldSync(cluster.DiskOf(2));
@@ -87,7 +158,7 @@ public sealed class DurableAckTests
     [InlineData(2)]
     public async Task A_failed_sync_takes_the_directory_offline_and_is_not_tried_again(int broker)
     {
-        await using var cluster = await StartAsync(flushMessages: 1);
+        await using var cluster = await StartAsync();
         var replica = cluster.Nodes[broker].Find(Orders)!;
         var syncs = 0;
         cluster.DiskOf(broker).Fault = (operation, path) =>
@@ -97,7 +168,7 @@ public sealed class DurableAckTests
                 throw new IOException("Input/output error.");
             }
         };
-        var append = cluster.Nodes[1].AppendAsync(Orders, Batches.Plain(), acks: (short)(broker == 1 ? 1 : -1));
+        var append = cluster.Nodes[1].AppendAsync(Orders, Batches.Plain());
         await cluster.WhenAsync("the replica is offline", () => replica.Leadership.IsOffline);
         Assert.Equal(broker == 1 ? ErrorCode.KafkaStorageError : ErrorCode.None, (await append).Error);
         Assert.Throws<LogIOException>(replica.Log.FlushRecords);
@@ -115,7 +186,7 @@ public sealed class DurableAckTests
             partitions: 3,
             seed,
             keepsEligibleLeaders: seed % 2 == 0,
-            settings: [(FlushMessages, "1"), ("log.segment.bytes", $"{seed * 1000}")]);
+            settings: [("log.segment.bytes", $"{seed * 1000}")]);
         var partitions = Enumerable.Range(0, 3).Select(index => new TopicPartition(TestCluster.Topic, index)).ToList();
         var random = new Random(seed);
         var id = 0L;
@@ -165,14 +236,19 @@ public sealed class DurableAckTests
     }
 
     private static bool IsSyncOfRecords(DiskOperation operation, string path) =>
-        operation == DiskOperation.Sync && path.Contains(Orders.ToString(), StringComparison.Ordinal)
+        operation == DiskOperation.Sync && (IsSegmentOfOrders(path) || IsJournalFile(path));
+
+    private static bool IsSegmentOfOrders(string path) =>
+        path.Contains(Orders.ToString(), StringComparison.Ordinal)
         && path.EndsWith(LogFiles.LogSuffix, StringComparison.Ordinal);
 
+    private static bool IsJournalFile(string path) =>
+        Path.GetFileName(path).StartsWith(Journal.FilePrefix, StringComparison.Ordinal);
+
     /// <summary>Broker 1 leads, and all replicas have one record.</summary>
-    private static async Task<TestCluster> StartAsync(int flushMessages)
+    private static async Task<TestCluster> StartAsync(params (string, string)[] settings)
     {
-        var cluster = TestCluster.Start(
-            settings: [(FlushMessages, $"{flushMessages}"), ("replica.fetch.wait.max.ms", "15000")]);
+        var cluster = TestCluster.Start(settings: [.. settings, ("replica.fetch.wait.max.ms", "15000")]);
         await cluster.AppendAsync(Orders, Batches.Plain());
         await cluster.WaitUntilInSyncAsync(Orders);
         return cluster;

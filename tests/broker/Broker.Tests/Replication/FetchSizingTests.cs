@@ -161,7 +161,9 @@ public sealed class FetchSizingTests
 
     private async Task<TestCluster> StartAsync()
     {
-        var cluster = new TestCluster(settings: [("min.insync.replicas", "1"), ("log.segment.bytes", "10000000")]);
+        // With an acceptable loss, so that the journal's reads do not count.
+        var cluster = new TestCluster(settings:
+            [("min.insync.replicas", "1"), ("log.segment.bytes", "10000000"), ("milena.acceptable.loss.ms", "3600000")]);
         cluster.Clocks[1] = _time;
         var node = cluster.StartNode(1);
         cluster.Controller.CreateTopic(TestCluster.Topic, Partitions, [1]);

@@ -83,7 +83,7 @@ public sealed class FollowerFetchTests
         var consumer = FetchPartitionAsync(node, -1, -1, fetchOffset: 1, leaderEpoch: 1, maxWaitMs: 60_000);
         await node.BarrierAsync(Orders);
         Assert.False(follower.IsCompleted);
-        await node.AppendAsync(Orders, Batches.Plain(), acks: 1);
+        await node.AppendAsync(Orders, Batches.Plain(), acks: 0);
         Assert.False((await follower.InTime()).Responses[0].Partitions[0].Records.IsEmpty);
         Assert.False(consumer.IsCompleted);
         await FetchPartitionAsync(
@@ -176,7 +176,7 @@ public sealed class FollowerFetchTests
         Assert.Equal(ErrorCode.NotEnoughReplicasAfterAppend, (await pendingAppend.InTime()).Error);
         Assert.Equal(ErrorCode.NotEnoughReplicas, (await cluster.Nodes[1].AppendAsync(Orders, Batches.Plain())).Error);
         Assert.Equal(1, cluster.Nodes[1].Find(Orders)!.HighWatermark);
-        Assert.Equal(ErrorCode.None, (await cluster.Nodes[1].AppendAsync(Orders, Batches.Plain(), acks: 1)).Error);
+        Assert.Equal(ErrorCode.None, (await cluster.Nodes[1].AppendAsync(Orders, Batches.Plain(), acks: 0)).Error);
     }
 
     [Fact]

@@ -117,7 +117,7 @@ public sealed class FollowerRetentionTests
         await cluster.StopAsync(1);
         await cluster.StopAsync(3);
         Assert.Contains(3, cluster.Controller.Find(Orders).EligibleLeaderReplicas);
-        Assert.Equal(1, (await cluster.Nodes[2].AppendAsync(Orders, Batches.Plain(), acks: 1)).BaseOffset);
+        Assert.Equal(1, (await cluster.Nodes[2].AppendAsync(Orders, Batches.Plain(), acks: 0)).BaseOffset);
         cluster.Controller.Elect(Orders, 2);
 
         cluster.Network.HealAll();

@@ -299,7 +299,7 @@ public sealed class FollowerSessionTests
 
         public async Task<AppendOutcome> AppendAsync(TopicPartition partition, int valueBytes = 10)
         {
-            var outcome = await _node.AppendAsync(partition, Batches.Plain(valueBytes: valueBytes), acks: 1);
+            var outcome = await _node.AppendAsync(partition, Batches.Plain(valueBytes: valueBytes), acks: 0);
             // The replica responds first, and then marks the partition in the followers' sessions.
             var barrier = new ReplicaActor.Barrier(new(TaskCreationOptions.RunContinuationsAsynchronously));
             Replica(partition).Actor.Tell(barrier, Akka.Actor.ActorRefs.NoSender);

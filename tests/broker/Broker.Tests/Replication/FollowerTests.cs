@@ -149,9 +149,9 @@ public sealed class FollowerTests
         await cluster.WaitUntilInSyncAsync(Orders);
         cluster.Network.Isolate(1, [2, 3]);
         cluster.Network.Cut(2, 3);
-        var kept = await cluster.Nodes[1].AppendAsync(Orders, Batches.Plain(records: 5), acks: 1);
+        var kept = await cluster.Nodes[1].AppendAsync(Orders, Batches.Plain(records: 5), acks: 0);
         await ElectAsync(2);
-        var dropped = await cluster.Nodes[2].AppendAsync(Orders, Batches.Plain(records: 2), acks: 1);
+        var dropped = await cluster.Nodes[2].AppendAsync(Orders, Batches.Plain(records: 2), acks: 0);
         Assert.Equal((1, 1), (kept.BaseOffset, dropped.BaseOffset));
 
         // The first epoch ends at offset 6 on broker 1, and at offset 1 on broker 2.
@@ -236,7 +236,7 @@ public sealed class FollowerTests
         await leader.BarrierAsync(Orders);
         leader.LoseQuorumContact(clock);
         Assert.Equal(ErrorCode.NotLeaderOrFollower, (await waiting).Error);
-        Assert.Equal(ErrorCode.NotLeaderOrFollower, (await leader.AppendAsync(Orders, Batches.Plain(), acks: 1)).Error);
+        Assert.Equal(ErrorCode.NotLeaderOrFollower, (await leader.AppendAsync(Orders, Batches.Plain(), acks: 0)).Error);
         var context = TestNode.CreateRequestContext(ApiKey.Produce, LeaderHintVersion);
         var response = (ProduceResponse)await leader.RequestAsync(context, new ProduceRequest
         {

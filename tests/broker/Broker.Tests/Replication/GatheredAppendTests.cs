@@ -34,7 +34,7 @@ public sealed class GatheredAppendTests
                 throw new IOException("Input/output error.");
             }
         };
-        var first = leader.AppendAsync(Orders, Batches.Plain(), acks: 1);
+        var first = leader.AppendAsync(Orders, Batches.Plain(), acks: 0);
         await began.Task.InTime();
         List<Task<AppendOutcome>> appends =
             [.. Enumerable.Range(0, 50).Select(i => leader.AppendAsync(Orders, Batches.Idempotent(7, 0, i), 1))];

@@ -79,9 +79,9 @@ public sealed class LeaderLeaseTests : IAsyncLifetime
         await _cluster.WhenAsync("broker 1 leads", () => successor.Find(Carts)!.Leadership.IsLeader);
 
         _clock.Advance(wait - tick);
-        var early = await successor.AppendAsync(Carts, Batches.Plain(), acks: 1);
+        var early = await successor.AppendAsync(Carts, Batches.Plain(), acks: 0);
         _clock.Advance(tick);
-        var due = await successor.AppendAsync(Carts, Batches.Plain(), acks: 1);
+        var due = await successor.AppendAsync(Carts, Batches.Plain(), acks: 0);
 
         Assert.Equal((ErrorCode.NotLeaderOrFollower, ErrorCode.None), (early.Error, due.Error));
     }

@@ -12,7 +12,7 @@ public sealed class ReplicaUpkeepTests
     [Fact]
     public async Task Idle_replicas_are_flushed_after_the_flush_interval()
     {
-        await using var cluster = TestCluster.Start();
+        await using var cluster = TestCluster.Start(settings: ("milena.acceptable.loss.ms", "3600000"));
         await cluster.AppendAsync(Orders, Batches.Plain());
         await cluster.WaitUntilInSyncAsync(Orders);
         var synced = new Recorded<int>();

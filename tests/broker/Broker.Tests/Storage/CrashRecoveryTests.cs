@@ -14,7 +14,7 @@ public sealed class CrashRecoveryTests
 
     public static TheoryData<int> Seeds() => new(TestProfile.Seeds(usual: 60, nightly: 6_000));
 
-    public static TheoryData<int> PaddedSeeds() => new(TestProfile.Seeds(usual: 15, nightly: 1_500));
+    public static TheoryData<int> OftenSyncedSeeds() => new(TestProfile.Seeds(usual: 15, nightly: 1_500));
 
     [Theory]
     [MemberData(nameof(Seeds))]
@@ -23,9 +23,9 @@ public sealed class CrashRecoveryTests
         new Run(seed, syncsOften: false).Execute();
 
     [Theory]
-    [MemberData(nameof(PaddedSeeds))]
+    [MemberData(nameof(OftenSyncedSeeds))]
     [Trait("Set", "Full")]
-    public void A_padded_log_is_a_prefix_of_what_was_appended_and_what_was_synced_survives(int seed) =>
+    public void An_often_synced_log_is_a_prefix_of_what_was_appended_and_what_was_synced_survives(int seed) =>
         new Run(seed, syncsOften: true).Execute();
 
     [Fact]
@@ -145,7 +145,7 @@ public sealed class CrashRecoveryTests
             switch (_random.Next(20))
             {
                 case < 2 when _syncsOften:
-                    SyncUntilPadded();
+                    AppendAndSyncRecords();
                     break;
                 case < 11:
                     Append();
@@ -197,9 +197,9 @@ public sealed class CrashRecoveryTests
             _model.Add(batch);
         }
 
-        private void SyncUntilPadded()
+        private void AppendAndSyncRecords()
         {
-            for (var left = 2 * LogPadder.MinSyncs; left > 0 && Log.Segments.Active.PaddedLength == 0; left--)
+            for (var left = 3; left > 0; left--)
             {
                 Append();
                 Log.FlushRecords();

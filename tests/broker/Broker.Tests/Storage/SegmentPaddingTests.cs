@@ -1,10 +1,11 @@
+using System.Text;
 using Milena.Model;
 using Milena.Storage;
 using Milena.Support;
 
 namespace Milena.Broker.Tests.Storage;
 
-/// <summary>A log that is synced often overwrites padding, which nothing else may take for records or damage.</summary>
+/// <summary>Release 0.5.0 wrote padding after the last batch. Recovery must not take it for records or damage.</summary>
 public sealed class SegmentPaddingTests
 {
     private const int SectorBytes = 512;
@@ -17,73 +18,6 @@ public sealed class SegmentPaddingTests
     private Log Log => _fixture.Log;
 
     private long FileLength => _fixture.Disk.FileLength(FirstSegment);
-
-    [Fact]
-    public void The_file_of_a_log_that_is_synced_often_stops_growing()
-    {
-        PadLog();
-        var length = FileLength;
-
-        AppendAndSync(times: 100);
-
-        Assert.Equal(length, FileLength);
-        Assert.Equal(LogFixture.ReadAll(Log).Length, Log.SizeInBytes);
-    }
-
-    [Theory]
-    [InlineData(ValueBytes, 1000)]
-    [InlineData(40_000, 0)]
-    public void A_log_with_rare_or_large_syncs_is_not_padded(int valueBytes, int pauseMs)
-    {
-        for (var i = 0; i < 3 * LogPadder.MinSyncs; i++)
-        {
-            _fixture.Time.AdvanceMs(pauseMs);
-            _fixture.Append(Batches.Plain(valueBytes: valueBytes));
-            Log.FlushRecords();
-            Assert.Equal(Log.SizeInBytes, FileLength);
-        }
-    }
-
-    [Fact]
-    public void Padding_ends_when_the_syncs_end()
-    {
-        PadLog();
-
-        for (var i = 0; i < 10; i++)
-        {
-            _fixture.Append(Batches.Plain(valueBytes: 200_000));
-        }
-
-        Assert.Equal(Log.SizeInBytes, FileLength);
-    }
-
-    [Theory]
-    [InlineData(false, false)]
-    [InlineData(false, true)]
-    [InlineData(true, false)]
-    [InlineData(true, true)]
-    public void A_closed_log_has_no_padding_on_the_disk(bool isFlushed, bool isRolled)
-    {
-        PadLog();
-        var size = Log.SizeInBytes;
-        if (isFlushed)
-        {
-            Log.Flush();
-        }
-
-        if (isRolled)
-        {
-            Log.Roll();
-            Assert.Equal(size, FileLength);
-        }
-
-        Log.Close();
-
-        for (var seed = 0; seed < 10; seed++)
-        {
-            Assert.Equal(size, _fixture.Disk.CopyAfterCrash(new Random(seed)).FileLength(FirstSegment));
-        }
-    }
 
     [Fact]
     public void Recovery_cuts_padding_without_reporting_a_repair()
@@ -102,7 +36,7 @@ public sealed class SegmentPaddingTests
     {
         PadLog();
         var padded = _fixture.Disk.Content(FirstSegment);
-        Log.Roll();
+        CutPaddingAndRoll();
         AppendAndSync(times: 1);
         var records = LogFixture.ReadAll(Log);
 
@@ -124,7 +58,7 @@ public sealed class SegmentPaddingTests
         var size = Log.SizeInBytes;
         for (var segment = 0; segment < 3; segment++)
         {
-            Log.Roll();
+            CutPaddingAndRoll();
             AppendAndSync(times: 1);
         }
 
@@ -279,22 +213,20 @@ public sealed class SegmentPaddingTests
         Assert.Equal(end, Log.LogEndOffset);
     }
 
-    [Fact]
-    public void A_disk_without_space_for_padding_still_takes_records()
-    {
-        _fixture.Disk.CapacityBytes = 200_000;
-
-        AppendAndSync(times: 5 * LogPadder.MinSyncs);
-
-        Assert.Equal(5 * LogPadder.MinSyncs, Log.FlushedOffset);
-        Assert.Equal(Log.SizeInBytes, FileLength);
-        Assert.Null(Log.Failure);
-    }
-
     private void PadLog()
     {
-        AppendAndSync(times: LogPadder.MinSyncs + 2);
-        Assert.True(FileLength > Log.SizeInBytes);
+        AppendAndSync(times: 18);
+        var size = (int)Log.SizeInBytes;
+        using var file = _fixture.Disk.Open(FirstSegment, FileOpenMode.Existing);
+        var padding = Encoding.ASCII.GetBytes(string.Concat(Enumerable.Repeat("~milena~padding~", 8192)));
+        file.Write(size, padding.AsSpan(size));
+        file.Sync();
+    }
+
+    private void CutPaddingAndRoll()
+    {
+        Log.Segments.Active.CutToSize();
+        Log.Roll();
     }
 
     private void AppendAndSync(int times)

@@ -40,7 +40,7 @@ internal static class DamageFaults
         new("damaged-power-cut", "the same, after a power cut of all nodes", null, Needs.PowerCuts, scene =>
             DamageOneOfAll(scene, CutPowerOfAllNodes)),
         new("power-cut", "a node is killed and loses what it has not synced", null, Needs.PowerCuts, CutPowerOfOneNode),
-        new("power-cut-all", "the same for all nodes at once; loses records without milena.durable-acks=true", null, Needs.PowerCuts, CutAllAndStart),
+        new("power-cut-all", "the same for all nodes at once; loses records with milena.acceptable.loss.ms", null, Needs.PowerCuts, CutAllAndStart),
     ];
 
     /// <remarks>

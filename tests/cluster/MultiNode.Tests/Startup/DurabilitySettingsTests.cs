@@ -11,35 +11,35 @@ namespace Milena.MultiNode.Tests.Startup;
 
 public sealed class DurabilitySettingsTests
 {
-    [Fact]
-    public async Task Durable_acks_apply_to_user_topics_and_internal_topics()
+    [Theory]
+    [InlineData("milena.durable-acks=true", 1)]
+    [InlineData("milena.acceptable.loss.ms=0", 1)]
+    [InlineData("milena.acceptable.loss.ms=3600000", 0)]
+    public async Task Only_an_acceptable_loss_leaves_records_unsynced_and_never_offsets(string setting, long flushed)
     {
         await using var cluster = await InProcessCluster.StartedAsync(
-            NodeModules.All,
-            1, "--set", "milena.durable-acks=true", "--set", "offsets.topic.num.partitions=1");
+            NodeModules.All, 1, "--set", setting, "--set", "offsets.topic.num.partitions=1");
         await using var client = cluster[1].CreateClient();
         await client.SendAsync<string, string>("orders", null, "one");
         (await client.Admin.AlterGroupOffsetsAsync(
             "shop", new Dictionary<TopicPartition, long> { [new("orders", 0)] = 1 })).ThrowIfFailed();
-        foreach (var topic in (string[])["orders", TopicNames.ConsumerOffsets])
-        {
-            var log = cluster[1].Replicas.Find(new TopicPartition(topic, 0))!.Log;
-            Assert.Equal((1L, 1L), (log.LogEndOffset, log.FlushedOffset));
-            Assert.Equal(
-                "1", (await client.Admin.DescribeConfigsAsync(ConfigResource.Topic(topic)))["flush.messages"].Value);
-        }
+
+        var orders = cluster[1].Replicas.Find(new TopicPartition("orders", 0))!.Log;
+        var offsets = cluster[1].Replicas.Find(new TopicPartition(TopicNames.ConsumerOffsets, 0))!.Log;
+        Assert.Equal((1L, flushed), (orders.LogEndOffset, orders.FlushedOffset));
+        Assert.Equal((1L, 1L), (offsets.LogEndOffset, offsets.FlushedOffset));
     }
 
     [Theory]
-    [InlineData("milena.durable-acks=true", "log.flush.interval.messages=100", "Remove one of the two settings")]
-    [InlineData("milena.repair.accept-loss=orders", "milena.durable-acks=false", "partitions such as orders-0")]
-    [InlineData("milena.repair.accept-loss=orders-0:7-5", "milena.durable-acks=false", "such as orders-0:5-7")]
-    [InlineData("milena.repair.accept-loss=orders-0:", "milena.durable-acks=false", "such as orders-0:5-7")]
-    public async Task Conflicting_or_invalid_settings_fail_startup(string first, string second, string message)
+    [InlineData("milena.durable-acks=false", "milena.acceptable.loss.ms=1000")]
+    [InlineData("milena.repair.accept-loss=orders", "partitions such as orders-0")]
+    [InlineData("milena.repair.accept-loss=orders-0:7-5", "such as orders-0:5-7")]
+    [InlineData("milena.repair.accept-loss=orders-0:", "such as orders-0:5-7")]
+    public async Task Invalid_settings_fail_startup(string setting, string message)
     {
         await using var cluster = new InProcessCluster(1) { Modules = NodeModules.All };
         var error = await Assert.ThrowsAsync<StartupException>(
-            () => cluster.StartAsync(1, join: "", more: ["--set", first, "--set", second]));
+            () => cluster.StartAsync(1, join: "", more: ["--set", setting]));
         Assert.Contains(message, error.Message, StringComparison.Ordinal);
     }
 

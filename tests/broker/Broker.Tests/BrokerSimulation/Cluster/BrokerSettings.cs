@@ -39,7 +39,7 @@ internal static class BrokerSettings
     {
         string[] settings =
         [
-            $"{DurabilitySettings.DurableAcks}={(options.HasDurableAcks ? "true" : "false")}",
+            .. options.AcceptsLoss ? ["milena.acceptable.loss.ms=4000"] : Array.Empty<string>(),
             "min.insync.replicas=2",
             "auto.create.topics.enable=false",
             .. options.Settings,

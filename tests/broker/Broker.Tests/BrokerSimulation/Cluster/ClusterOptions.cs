@@ -4,8 +4,8 @@ namespace Milena.Broker.Tests.BrokerSimulation;
 /// <param name="Settings">Broker settings, each as <c>name=value</c>.</param>
 internal sealed record ClusterOptions(int NodeCount, IReadOnlyList<string> Settings)
 {
-    /// <summary>Whether records are synced before they are acknowledged, so that all nodes may lose power.</summary>
-    public bool HasDurableAcks { get; init; }
+    /// <summary>Whether records are acknowledged before they are synced, so that only one node may lose power.</summary>
+    public bool AcceptsLoss { get; init; }
 
     /// <summary>Whether clients act at the same moments, so that a broker has several requests in progress.</summary>
     public bool HasBursts { get; init; }
@@ -22,12 +22,12 @@ internal sealed record ClusterOptions(int NodeCount, IReadOnlyList<string> Setti
         ];
         return new ClusterOptions(SimulatedCluster.ReplicationFactor + random.Next(2), settings)
         {
-            HasDurableAcks = random.Chance(0.5),
+            AcceptsLoss = random.Chance(0.25),
             HasBursts = random.Chance(0.7),
         };
     }
 
     public override string ToString() =>
-        $"{NodeCount} brokers; durable acknowledgements: {HasDurableAcks}; bursts: {HasBursts}; "
+        $"{NodeCount} brokers; acceptable loss: {AcceptsLoss}; bursts: {HasBursts}; "
         + string.Join(' ', Settings.Except(BrokerSettings.ShortIntervals));
 }

@@ -48,6 +48,8 @@ internal sealed class SimulatedBroker
             Logger = _logger,
             RunInBackground = action => _ = _directories.RunInBackgroundAsync(action),
             Threads = Threads,
+            // So small that the files are reused several times in a run.
+            JournalFileBytes = (Min: 8 << 10, Max: 16 << 10),
         };
         _dataDirectory = node.OpenDataDirectory(environment);
         _directories.Add(_dataDirectory);

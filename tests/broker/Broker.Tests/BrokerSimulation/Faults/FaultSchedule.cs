@@ -14,6 +14,8 @@ internal enum FaultKind
     CleanRestartOfAll,
     PowerCut,
     PowerCutOfAll,
+    PowerCutOfAllWithDamagedJournal,
+    PowerCutOfAllWithFullDisks,
     SlowDisk,
     FullDisk,
     FailingWrites,
@@ -51,14 +53,15 @@ internal sealed class FaultSchedule
     /// <summary>The nodes whose process or disk has a fault now. A node has one such fault at a time.</summary>
     private readonly HashSet<SimulatedNode> _busyNodes = [];
 
-    public FaultSchedule(SimulatedCluster cluster)
+    /// <param name="addedKinds">Kinds to use besides those that the seed chooses.</param>
+    public FaultSchedule(SimulatedCluster cluster, IEnumerable<FaultKind> addedKinds)
     {
         _cluster = cluster;
         _network = new NetworkFaults(cluster);
         _nodes = new NodeFaults(cluster);
         _admin = new AdminChanges(cluster);
         var allKinds = Enum.GetValues<FaultKind>();
-        _kinds = Random.PickSeveral(allKinds, Random.Next(3, allKinds.Length + 1));
+        _kinds = [.. Random.PickSeveral(allKinds, Random.Next(3, allKinds.Length + 1)), .. addedKinds];
     }
 
     /// <summary>The faults that were started.</summary>
@@ -134,10 +137,14 @@ internal sealed class FaultSchedule
         FaultKind.FailingWrites => OnIdleNodes([node], () => _nodes.FailSomeWritesAsync(node, duration)),
         FaultKind.FailingWritesOfAll => OnEachIdleNode(each => _nodes.FailSomeWritesAsync(each, duration)),
         FaultKind.FullDisk => OnIdleNodes([node], () => _nodes.FillDiskAsync(node, duration)),
-        FaultKind.PowerCut when _cluster.Options.HasDurableAcks =>
+        FaultKind.PowerCut when !_cluster.Options.AcceptsLoss =>
             OnIdleNodes([node], () => _nodes.CutPowerAsync(node, duration)),
-        FaultKind.PowerCutOfAll when _cluster.Options.HasDurableAcks =>
+        FaultKind.PowerCutOfAll when !_cluster.Options.AcceptsLoss =>
             OnAllIdleNodes(_nodes.CutPowerAsync, duration),
+        FaultKind.PowerCutOfAllWithFullDisks when !_cluster.Options.AcceptsLoss =>
+            OnAllIdleNodes(_nodes.FillDiskAndCutPowerAsync, duration),
+        FaultKind.PowerCutOfAllWithDamagedJournal when !_cluster.Options.AcceptsLoss =>
+            WithFullRedundancy(() => _nodes.CutAllPowerAndDamageJournalAsync(node, duration)),
         FaultKind.PowerCut => WithFullRedundancy(() => _nodes.CutPowerAsync(node, duration)),
         FaultKind.Damage => WithFullRedundancy(() => _nodes.DamageFileAsync(node, duration)),
         _ => null,

@@ -1,4 +1,5 @@
 using Milena.Protocol;
+using Milena.Storage;
 using Milena.Support;
 
 namespace Milena.Broker.Tests.BrokerSimulation;
@@ -28,6 +29,35 @@ internal sealed class NodeFaults(SimulatedCluster cluster)
     public Task CrashAsync(SimulatedNode node, TimeSpan downtime) => EndProcessAsync(node, node.KillProcess, downtime);
 
     public Task CutPowerAsync(SimulatedNode node, TimeSpan downtime) => EndProcessAsync(node, node.CutPower, downtime);
+
+    /// <summary>The disk is full before the power cut, and when the node starts again.</summary>
+    public async Task FillDiskAndCutPowerAsync(SimulatedNode node, TimeSpan duration)
+    {
+        var filled = FillDiskAsync(node, 2 * duration);
+        await World.DelayAsync(duration / 2);
+        await CutPowerAsync(node, duration / 2);
+        await filled;
+    }
+
+    public async Task CutAllPowerAndDamageJournalAsync(SimulatedNode damaged, TimeSpan maxDowntime)
+    {
+        foreach (var node in cluster.Nodes)
+        {
+            node.CutPower(MinDowntime + World.Random.NextDuration(maxDowntime));
+        }
+
+        await World.DelayAsync(MinDowntime / 2);
+        damaged.WasDamaged = true;
+        foreach (var path in damaged.DataDisk.AllFiles.Where(IsJournalFile))
+        {
+            World.Log($"On broker {damaged.Id}: {FileDamage.Apply(damaged.DataDisk, path, World.Random)}");
+        }
+
+        await World.DelayAsync(MinDowntime + maxDowntime);
+
+        static bool IsJournalFile(string path) =>
+            Path.GetFileName(path).StartsWith(Journal.FilePrefix, StringComparison.Ordinal);
+    }
 
     public Task RestartCleanlyAsync(SimulatedNode node, TimeSpan downtime) =>
         StopAndRestartAsync(node, downtime, whileStopped: null);

@@ -8,25 +8,6 @@ public sealed class ConfigResolverTests
 {
     private static readonly SettingDefinition Retention = SettingTable.Topic.Find("retention.ms")!;
 
-    [Theory]
-    [InlineData("_schemas", true)]
-    [InlineData("_schemas_keys", true)]
-    [InlineData("docker-connect-configs", true)]
-    [InlineData("_confluent-ksql-shop_command_topic", true)]
-    [InlineData("connect-offsets", false)]
-    [InlineData("orders", false)]
-    public void The_definitions_of_services_are_synced_unless_a_setting_says_otherwise(string topic, bool isSynced)
-    {
-        var flush = SettingTable.Topic.Find("flush.messages")!;
-        var configs = new ConfigResolver(StaticSettings.Defaults, brokerId: 1);
-        var expected = isSynced ? "1" : flush.Default;
-        Assert.Equal(expected, configs.TopicValue(MetadataImage.Empty, topic, flush.Name));
-        Assert.Equal(expected, configs.Topic(MetadataImage.Empty, topic, flush).Value);
-
-        var image = MetadataImage.Empty.Apply(Images.Config(ConfigResource.Topic(topic), flush.Name, "7"));
-        Assert.Equal("7", configs.TopicValue(image, topic, flush.Name));
-    }
-
     [Fact]
     public void The_most_specific_config_source_wins_and_synonyms_are_reported()
     {

@@ -127,7 +127,7 @@ internal sealed class TestCluster : IAsyncDisposable
         var node = cluster.Nodes[1];
         await cluster.WhenAsync(
             "broker 1 leads in epoch 1", () => node.Find(partition)!.Leadership is { IsLeader: true, Epoch: 1 });
-        await node.AppendAsync(partition, Batches.Plain(), acks: 1);
+        await node.AppendAsync(partition, Batches.Plain(), acks: 0);
         return cluster;
     }
 

@@ -1,0 +1,84 @@
+using Milena.Platform;
+
+namespace Milena.Storage;
+
+/// <summary>Creates and deletes a log's <see cref="JournalMarker"/>. Only one flush at a time calls it.</summary>
+internal sealed class JournalMembership(LogFolder folder, LogSegments segments)
+{
+    private volatile JournaledSegment? _current;
+
+    /// <summary>Null if the folder has no marker. Thread-safe.</summary>
+    public JournaledSegment? Current => _current;
+
+    /// <summary>Lets the journal take what follows the synced bytes of the active segment.</summary>
+    public void Join(Segment active, int syncedBytes, int truncations)
+    {
+        if (_current is { IsOpen: true })
+        {
+            return;
+        }
+
+        try
+        {
+            Leave();
+            var marker = new JournalMarker(folder.FullPath, active.BaseOffset, folder.Environment.NextRandomInt64());
+            var joined = new JournaledSegment(active, marker, syncedBytes, truncations);
+            _current = joined;
+            ChangeFolder(() => folder.Disk.Open(marker.Path, FileOpenMode.ReadWrite).Dispose());
+            joined.IsOpen = true;
+        }
+        catch (Exception error) when (error.IsShortage())
+        {
+            // The records are durable. The log goes on syncing its own file, and tries again each time.
+            StorageEvents.JournalNotJoined(folder.Environment.Logger, folder.TopicPartition, error.Message);
+        }
+    }
+
+    /// <summary>Syncs the segment, and cancels its entries.</summary>
+    public void Leave()
+    {
+        if (_current is not { } current)
+        {
+            return;
+        }
+
+        // First, so that no commit counts bytes that the sync misses.
+        current.IsOpen = false;
+        if (current.Segment.TryAcquire())
+        {
+            try
+            {
+                current.Segment.File.Sync();
+            }
+            finally
+            {
+                segments.Release(current.Segment);
+            }
+        }
+
+        ChangeFolder(() => folder.Disk.DeleteFile(current.Marker.Path));
+        current.Marker.IsDeleted = true;
+        _current = null;
+    }
+
+    /// <summary>Deletes the marker of the closed log that had this folder. The records must be durable.</summary>
+    public void DeleteInherited(JournalMembership previous)
+    {
+        if (previous._current?.Marker is { } marker)
+        {
+            ChangeFolder(() => folder.Disk.DeleteFile(marker.Path));
+            marker.IsDeleted = true;
+        }
+    }
+
+    private void ChangeFolder(Action change)
+    {
+        lock (folder.CloseLock)
+        {
+            ObjectDisposedException.ThrowIf(folder.IsClosed, typeof(Log));
+            change();
+        }
+
+        folder.Disk.SyncFolder(folder.FullPath);
+    }
+}

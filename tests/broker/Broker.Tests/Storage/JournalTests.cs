@@ -1,0 +1,167 @@
+using Milena.Model;
+using Milena.Storage;
+using Milena.Support;
+
+namespace Milena.Broker.Tests.Storage;
+
+public sealed class JournalTests : IDiskErrorSink, IDisposable
+{
+    private static readonly string DataPath = Path.GetFullPath("/data");
+    private static readonly LogSettings Settings = new() { AcceptableLossMs = 0 };
+
+    private readonly FaultyDisk _disk = new();
+    private readonly List<Exception> _failures = [];
+    private readonly LogDirectory _directory;
+
+    public JournalTests() => _directory = Load(_disk);
+
+    public static TheoryData<int> Seeds() => new(TestProfile.Seeds(usual: 20, nightly: 2_000));
+
+    [Fact]
+    public void One_sync_makes_small_appends_to_200_logs_durable()
+    {
+        var logs = Enumerable.Range(0, 200).Select(OpenJournaledLog).ToList();
+        _directory.Journal.Commit(logs.Take(1).Select(Append));
+        var synced = RecordSyncs();
+
+        _directory.Journal.Commit(logs.Select(Append).ToList());
+
+        Assert.Equal(["journal-0"], synced);
+        using var recovered = Load(_disk.CopyAfterCrash(new Random(1)));
+        Assert.All(logs, log => Assert.Equal(LogFixture.ReadAll(log), LogFixture.ReadAll(recovered.Logs[log.TopicPartition])));
+    }
+
+    [Fact]
+    public void A_large_batch_is_written_once()
+    {
+        var log = OpenJournaledLog(0);
+        log.Append(Batches.Plain(valueBytes: 500_000), 0);
+
+        Assert.False(Journal.Accepts(log));
+        _directory.Journal.Commit([log]);
+
+        Assert.True(log.MustFlush);
+        Assert.DoesNotContain(_disk.AllFiles, IsJournalFile);
+    }
+
+    [Fact]
+    public void The_journal_stops_growing_and_takes_records_again_after_its_write_back()
+    {
+        var log = OpenJournaledLog(0);
+        while (!log.MustFlush)
+        {
+            _directory.Journal.Commit([Append(log)]);
+        }
+
+        Assert.InRange(_disk.AllFiles.Where(IsJournalFile).Sum(_disk.FileLength), 100_000, 400_000);
+        _directory.Journal.WriteBack();
+        _directory.Journal.Commit([]);
+        _directory.Journal.Commit([log]);
+
+        Assert.False(log.MustFlush);
+    }
+
+    [Fact]
+    public void A_failed_sync_fails_the_directory_and_the_journal_takes_nothing_more()
+    {
+        var log = OpenJournaledLog(0);
+        _directory.Journal.Commit([Append(log)]);
+        _disk.Fault = (operation, _) =>
+        {
+            if (operation == DiskOperation.Sync)
+            {
+                throw new IOException("Input/output error.");
+            }
+        };
+
+        Assert.Throws<LogIOException>(() => _directory.Journal.Commit([Append(log)]));
+        _disk.Fault = null;
+        _directory.Journal.Commit([log]);
+
+        Assert.Single(_failures);
+        Assert.True(log.MustFlush);
+    }
+
+    [Fact]
+    public void A_replay_after_a_killed_process_writes_to_no_segment()
+    {
+        _directory.Journal.Commit([Append(OpenJournaledLog(0))]);
+        _directory.Dispose();
+        var written = new List<string>();
+        _disk.Fault = (operation, path) => written.AddRange(operation == DiskOperation.Write ? [path] : []);
+
+        using var restarted = Load(_disk);
+
+        Assert.DoesNotContain(written, path => path.EndsWith(LogFiles.LogSuffix, StringComparison.Ordinal));
+        Assert.Equal(3, Assert.Single(restarted.Logs).Value.LogEndOffset);
+    }
+
+    [Theory]
+    [MemberData(nameof(Seeds))]
+    public void Damage_hides_only_the_entries_that_it_touches(int seed)
+    {
+        var random = new Random(seed);
+        var entries = Enumerable.Range(0, 50).Select(key => new byte[JournalEntry.HeaderBytes + random.Next(200)]).ToList();
+        foreach (var (key, entry) in entries.Index())
+        {
+            random.NextBytes(entry);
+            JournalEntry.WriteHeader(entry, key, position: key);
+        }
+
+        var damaged = entries.Select(entry => entry.ToArray()).ToList();
+        for (var i = 0; i < 30; i++)
+        {
+            var index = random.Next(damaged.Count);
+            var entry = damaged[index];
+            entry[random.Next(entry.Length)] = (byte)random.Next();
+            damaged[index] = random.Next(5) == 0 ? entry[..random.Next(1, entry.Length + 1)] : entry;
+        }
+
+        var found = JournalEntry.FindAll(damaged.SelectMany(entry => entry).ToArray(), _ => true);
+
+        var intactKeys = Enumerable.Range(0, entries.Count).Where(key => entries[key].SequenceEqual(damaged[key]));
+        Assert.Empty(intactKeys.Except(found.Select(entry => (int)entry.Key)));
+        Assert.All(found, entry => Assert.Equal(entries[entry.Position][JournalEntry.HeaderBytes..], entry.Batches.ToArray()));
+    }
+
+    void IDiskErrorSink.DiskFailed(string logDirectory, Exception error) => _failures.Add(error);
+
+    public void Dispose() => _directory.Dispose();
+
+    private static bool IsJournalFile(string path) =>
+        Path.GetFileName(path).StartsWith(Journal.FilePrefix, StringComparison.Ordinal);
+
+    private static Log Append(Log log)
+    {
+        Assert.Equal(ErrorCode.None, log.Append(Batches.Plain(valueBytes: 200), 0).Error);
+        return log;
+    }
+
+    /// <summary>The first flush makes the files durable, and the second creates the marker.</summary>
+    private Log OpenJournaledLog(int partition)
+    {
+        var log = _directory.OpenLog(new TopicPartition("orders", partition), Settings);
+        Journal.FlushSegment(Append(log));
+        Journal.FlushSegment(Append(log));
+        return log;
+    }
+
+    private List<string> RecordSyncs()
+    {
+        var synced = new List<string>();
+        _disk.Fault = (operation, path) =>
+            synced.AddRange(operation == DiskOperation.Sync ? [Path.GetFileName(path)] : []);
+        return synced;
+    }
+
+    private LogDirectory Load(FaultyDisk disk)
+    {
+        var environment = new LogEnvironment(disk, TestClock.Create(), new Random(1), this)
+        {
+            JournalFileBytes = (Min: 100_000, Max: 100_000),
+        };
+        Assert.True(LogDirectory.TryOpen(DataPath, "cluster", 1, environment, out var opened, out var problem), problem);
+        opened!.LoadLogs(_ => Settings, threads: 1);
+        return opened;
+    }
+}
