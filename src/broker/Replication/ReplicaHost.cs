@@ -58,7 +58,8 @@ public sealed class ReplicaHost : IDisposable
         Lost = new LostReplicas(brokerId, directories, metadata, logger);
         Contact = new ControllerContact(metadata, time, Settings.Timeouts);
         Followers = FollowerLiveness.Of(Settings, time);
-        FollowerBrokers = new FollowerBrokers(Metadata.BrokerOf, Followers.IsSilent);
+        SlowFollowers = new SlowFollowers(() => Logs.SyncTime);
+        FollowerBrokers = new FollowerBrokers(Metadata.BrokerOf, Followers.IsSilent) { IsSlow = SlowFollowers.IsSlow };
         LeaderThrottle = ReplicationThrottle.Leading(
             brokerId, new ReplicationQuota(time, Settings.QuotaWindows, Settings.QuotaWindow));
         FollowerThrottle = ReplicationThrottle.Following(
@@ -165,6 +166,8 @@ public sealed class ReplicaHost : IDisposable
 
     internal FollowerLiveness Followers { get; }
 
+    internal SlowFollowers SlowFollowers { get; }
+
     internal FollowerBrokers FollowerBrokers { get; }
 
     internal IsrProposals Proposals { get; }
@@ -190,7 +193,12 @@ public sealed class ReplicaHost : IDisposable
     internal Task NextChange() => Directory.Changed.Next();
 
     /// <summary>Notes that a fetch from a follower's registered incarnation has arrived, for any partition.</summary>
-    public void RecordFetchFrom(int follower) => Followers.RecordFetch(follower);
+    /// <param name="syncTime">How long the follower's disk takes to sync, as it has reported.</param>
+    public void RecordFetchFrom(int follower, TimeSpan syncTime)
+    {
+        Followers.RecordFetch(follower);
+        SlowFollowers.RecordSyncTime(follower, syncTime);
+    }
 
     /// <inheritdoc cref="FollowerLiveness.BeginLongFetch"/>
     public long BeginLongFetchOf(int follower, TimeSpan maxWait) =>

@@ -46,7 +46,7 @@ public sealed class FetchHandler(BrokerContext broker, FetchSessions sessions) :
 
         if (isRegistered)
         {
-            broker.Replicas.RecordFetchFrom(follower!.BrokerId);
+            broker.Replicas.RecordFetchFrom(follower!.BrokerId, TimeSpan.FromMilliseconds(request.DiskSyncMs));
         }
 
         var limits = CreateLimits(context, request, follower, plan);

@@ -135,6 +135,7 @@ internal sealed class ReplicaFetcher
             ?? throw new IOException("This broker is not registered yet.");
         var maxWait = ChooseMaxWait(round.UntilNext);
         var request = _session!.BuildRequest(round.Changed, round.Gone, brokerEpoch, maxWait);
+        request.DiskSyncMs = (int)_context.Logs.SyncTime.TotalMilliseconds;
         var pendingResponse = connection.RequestAsync<FetchResponse>(
             ApiKey.Fetch, request, _context.Settings.SocketTimeout, _stopped.Token);
         if (round.Added.IsCompleted)

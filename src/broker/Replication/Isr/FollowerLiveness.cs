@@ -107,4 +107,8 @@ internal sealed class FollowerLiveness(TimeProvider time, TimeSpan silentAfter)
 /// <summary>What a leader can look up about its followers' brokers.</summary>
 /// <param name="Registration">The committed registration of a broker, null for one that is not registered.</param>
 /// <param name="IsSilent">Whether the broker has stopped sending fetches to this broker.</param>
-public sealed record FollowerBrokers(Func<int, BrokerRegistration?> Registration, Func<int, bool> IsSilent);
+public sealed record FollowerBrokers(Func<int, BrokerRegistration?> Registration, Func<int, bool> IsSilent)
+{
+    /// <summary>Whether the broker's disk is far slower than this broker's.</summary>
+    public Func<int, bool> IsSlow { get; init; } = _ => false;
+}

@@ -251,9 +251,14 @@ public sealed class PartitionLeader
             }
         }
 
-        // Remove silent followers without waiting for the lag limit, but only if enough in-sync replicas remain.
-        var responsiveReplicas = isr.FindAll(replica => !_brokers.IsSilent(replica));
-        return responsiveReplicas.Count >= EffectiveMinIsr ? responsiveReplicas : isr;
+        // Silent and slow followers do not get the lag limit. A slow one is the better one to keep.
+        return RemoveIfEnoughRemain(RemoveIfEnoughRemain(isr, _brokers.IsSilent), _brokers.IsSlow);
+    }
+
+    private List<int> RemoveIfEnoughRemain(List<int> isr, Func<int, bool> isUnwanted)
+    {
+        var remaining = isr.FindAll(replica => !isUnwanted(replica));
+        return remaining.Count >= EffectiveMinIsr ? remaining : isr;
     }
 
     /// <summary>The controller has responded to a proposal.</summary>
@@ -369,7 +374,8 @@ public sealed class PartitionLeader
         // The high watermark also waits for a follower that has caught up and may join. Otherwise, with a busy leader
         // that is alone in the ISR, the follower would always lack the few records that arrived during its fetch.
         var isCaughtUp = progress.LogEndOffset >= 0 && progress.IsCaughtUp(_logEndOffset, _nowMs, _maxLagMs);
-        return isCaughtUp && !_brokers.IsSilent(replica) && IsEligible(replica, progress);
+        var mayJoin = !_brokers.IsSilent(replica) && !_brokers.IsSlow(replica);
+        return isCaughtUp && mayJoin && IsEligible(replica, progress);
     }
 
     private bool IsInProposedIsr(int replica) =>

@@ -172,9 +172,9 @@ internal sealed class ReplicaUpkeep : ReceiveActor, IWithTimers
                 RequestIsrCheck(replica);
             }
         }
-        else if (anySilent)
+        else if (anySilent || _host.SlowFollowers.Any)
         {
-            foreach (var replica in FindLeadersWithSilentFollower())
+            foreach (var replica in FindLeadersWithSilentOrSlowFollower())
             {
                 RequestIsrCheck(replica);
             }
@@ -200,17 +200,18 @@ internal sealed class ReplicaUpkeep : ReceiveActor, IWithTimers
     }
 
     /// <remarks>Searches the metadata, which is far cheaper than visiting the replicas.</remarks>
-    private IEnumerable<Replica> FindLeadersWithSilentFollower()
+    private IEnumerable<Replica> FindLeadersWithSilentOrSlowFollower()
     {
         var image = _host.Metadata.Current;
-        int[] silentBrokers = [.. image.Brokers.Keys.Where(_host.Followers.IsSilent)];
+        int[] lateBrokers =
+            [.. image.Brokers.Keys.Where(id => _host.Followers.IsSilent(id) || _host.SlowFollowers.IsSlow(id))];
         foreach (var topic in image.TopicsById.Values)
         {
             for (var index = 0; index < topic.Partitions.Length; index++)
             {
                 var partition = topic.Partitions[index];
                 var isAffected = partition.Leader == _host.BrokerId
-                    && partition.Isr.AsSpan().ContainsAny(silentBrokers);
+                    && partition.Isr.AsSpan().ContainsAny(lateBrokers);
                 if (isAffected && _host.Directory.Find(topic.Id, index) is { } replica)
                 {
                     yield return replica;

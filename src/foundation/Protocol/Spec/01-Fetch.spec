@@ -6,6 +6,7 @@ request
   ReplicaState ReplicaState 15+ tag 1 15+                     # the follower that asks; the default for a client
     ReplicaId int32 15+ = -1                                  # the follower that asks, -1 for a client
     ReplicaEpoch int64 15+ = -1                               # the broker epoch of the follower's incarnation, -1 for none
+  DiskSyncMs int32 15+ tag 10000 15+ ignorable                # Milena's own: how long the follower's quickest recent sync took, in ms
   MaxWaitMs int32 0+                                          # how long to wait for MinBytes, in ms
   MinBytes int32 0+                                           # respond as soon as there is this much
   MaxBytes int32 3+ = 0x7fffffff ignorable                    # respond with at most this much, but for a first batch that is larger
