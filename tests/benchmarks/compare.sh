@@ -13,6 +13,11 @@ fi
 if $needs_kafka; then
   KAFKA_LIBS=$("$root/.ci/kafka-libs")
   export KAFKA_LIBS
+  if ! javac --version 2>/dev/null | grep -q '^javac 25'; then
+    jdk=$root/out/jdk-25
+    [ -x "$jdk/bin/javac" ] || micromamba create -y -q -p "$jdk" -c conda-forge openjdk=25 >&2
+    export PATH=$jdk/bin:$PATH
+  fi
 fi
 
 # Compiled ahead of time, as a release is: start time and memory depend on it.

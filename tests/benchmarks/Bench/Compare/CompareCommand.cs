@@ -73,7 +73,10 @@ internal static class CompareCommand
     private static PublishedFigures CreateFigures(CompareOptions options, Measurements measurements)
     {
         var machine = new BenchMachine(
-            Environment.ProcessorCount, ReadProcessorName(), KafkaCluster.FindVersion(options.KafkaLibraries)!);
+            Environment.ProcessorCount,
+            ReadProcessorName(),
+            KafkaCluster.FindVersion(options.KafkaLibraries)!,
+            KafkaCluster.ReadJavaVersion());
         return new PublishedFigures(options, machine, measurements.FindMedian);
     }
 

@@ -1,7 +1,7 @@
 namespace Milena.Bench.Compare;
 
-/// <summary>The machine and Kafka version that a comparison ran on.</summary>
-public sealed record BenchMachine(int Cores, string Processor, string KafkaVersion);
+/// <summary>The machine and the versions that a comparison ran on.</summary>
+public sealed record BenchMachine(int Cores, string Processor, string KafkaVersion, string JavaVersion);
 
 /// <summary>Knows which figure belongs in which cell of the README and of the manual.</summary>
 /// <param name="options">Only the cells of its rows change.</param>
@@ -19,6 +19,8 @@ public sealed class PublishedFigures(
     [
         ("produce 100 B", "produce-1", Units.RequestRate),
         ("the same on 64 connections", "produce-64", Units.RequestRate),
+        ("the same on 512 partitions", "produce-512", Units.RequestRate),
+        ("the same on 4,000 partitions", "produce-4000", Units.RequestRate),
         ("produce batches of 16 KB", "produce-16k", Units.Throughput),
         ("the same over TLS", "produce-tls", Units.Throughput),
         ("the same with lz4", "produce-lz4", Units.Throughput),
@@ -43,7 +45,7 @@ public sealed class PublishedFigures(
     private string[] Conditions =>
     [
         $"{machine.Cores} cores, {machine.Processor}",
-        machine.KafkaVersion,
+        $"{machine.KafkaVersion} on Java {machine.JavaVersion}",
         $"medians of {options.Rounds} rounds of {options.Duration.TotalSeconds} s, each system warm",
     ];
 
@@ -95,8 +97,11 @@ public sealed class PublishedFigures(
             case "produce-64":
                 page.SetCells(ReadmeSection, "requests/s", 1, FormatPair(row, Units.RequestRate));
                 break;
-            case "durable":
-                page.SetCells(ReadmeSection, "the same with 1 KB", 1, FormatPair(row, Units.RequestRate));
+            case "produce-512":
+                page.SetCells(ReadmeSection, "the same on 512", 1, FormatPair(row, Units.RequestRate));
+                break;
+            case "produce-500k":
+                page.SetCells(ReadmeSection, "batches of 500 KB", 1, FormatPair(row, Units.Throughput));
                 break;
             case "fetch-32k":
                 page.SetCells(ReadmeSection, "fetches of 32 KiB", 1, FormatPair(row, Units.Throughput));
@@ -171,7 +176,7 @@ public sealed class PublishedFigures(
 
     private void FillDurableWrites(MarkdownTables page, string row)
     {
-        const string section = "Durable acknowledgements";
+        const string section = "When Kafka syncs too";
         var rateLabel = $"requests/s, {NodesLabel}";
         var latencyLabel = $"p99, {NodesLabel}";
         page.SetCells(section, rateLabel, 1, FormatPair(row, Units.RequestRate));

@@ -27,9 +27,9 @@ internal sealed class MilenaEventStore(MilenaClient[] clients, string topic, int
         MilenaClient[] clients =
             [.. Enumerable.Range(0, options.Clients).Select(_ => MilenaClient.Connect(node.Address))];
         var settings = new Dictionary<string, string> { [KeyIndexes.Setting] = "true", ["retention.ms"] = "-1" };
-        if (hasFsync)
+        if (!hasFsync)
         {
-            settings["flush.messages"] = "1";
+            settings["milena.acceptable.loss.ms"] = "60000";
         }
 
         await clients[0].Admin.CreateTopicAsync(topic, options.Partitions, configs: settings);

@@ -13,7 +13,7 @@ public sealed class PublishedFiguresTests : IDisposable
     private const string Readme = PublishedFigures.Readme;
     private const string Manual = PublishedFigures.Manual;
 
-    private static readonly BenchMachine Machine = new(48, "Abacus", "9.9.9");
+    private static readonly BenchMachine Machine = new(48, "Abacus", "9.9.9", "99");
 
     private static readonly Dictionary<string, double> Medians = new()
     {
@@ -46,8 +46,8 @@ public sealed class PublishedFiguresTests : IDisposable
         Assert.Equal(table, FindChangedLines(Readme));
         Assert.Equal(
             [
-                "888 | 111 |", "888 | 111 |", "888 | 111 |", "888 | 111 |", "888 | 111 |", "8.0× | 1× |",
-                "8.0× | 1× |", "888 s | 111 s |", "888 MiB | 111 MiB |",
+                "888 | 111 |", "888 | 111 |", "888 | 111 |", "888 | 111 |", "888 | 111 |", "888 | 111 |",
+                "8.0× | 1× |", "8.0× | 1× |", "888 s | 111 s |", "888 MiB | 111 MiB |",
             ],
             table.Skip(1).Select(line => line.Split(" | ", 2)[1]));
     }
@@ -67,7 +67,8 @@ public sealed class PublishedFiguresTests : IDisposable
         Assert.Contains("| requests/s, three nodes and replicas | 60 | 20 | |", changed);
         Assert.Contains("| p99, three nodes and replicas | 60 ms | 20 ms | | |", changed);
         Assert.Contains("| consume over Akka remoting | 111 | 888 | 8.0 |", changed);
-        Assert.Contains("| three | 48 cores, Abacus | 9.9.9 | medians of 3 rounds of 3 s, each system warm |", changed);
+        Assert.Contains(
+            "| three | 48 cores, Abacus | 9.9.9 on Java 99 | medians of 3 rounds of 3 s, each system warm |", changed);
     }
 
     [Fact]

@@ -21,6 +21,10 @@ internal sealed class KafkaCluster(string libraries, int nodes, string[] setting
     private readonly string[] _controllers = [.. ReservePorts(nodes).Select(FormatAddress)];
     private readonly string _classPath = Path.Combine(libraries, "*");
 
+    /// <returns>The major version, from a first line such as <c>openjdk 25.0.1 2025-10-21</c>.</returns>
+    public static string ReadJavaVersion() =>
+        ExternalProgram.Run("java", "--version").EnsureSuccess().Split(' ', '.', '-')[1];
+
     /// <returns>Null if the folder does not have Kafka's jars.</returns>
     public static string? FindVersion(string libraries)
     {

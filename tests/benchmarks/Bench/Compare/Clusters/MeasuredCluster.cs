@@ -117,13 +117,12 @@ internal abstract class MeasuredCluster(string system, int nodes, CancellationTo
     public void SyncDisk() => ExternalProgram.Run("sync", "-f", Folder).EnsureSuccess();
 
     /// <summary>Creates a topic with a replica on each node, and waits until its partitions are served.</summary>
-    /// <param name="isDurable">Whether records are synced before they are acknowledged.</param>
+    /// <param name="isDurable">Whether Kafka syncs records before it acknowledges them.</param>
     /// <param name="usesTls">Whether the topic's loads connect to the TLS listeners.</param>
     public LoadTopic CreateTopic(int partitions, bool isDurable = false, bool usesTls = false)
     {
         _createdTopics++;
-        var prefix = isDurable ? FloorServer.DurablePrefix : "load";
-        var targets = CreatePartitions($"{prefix}{_createdTopics}", partitions, isDurable);
+        var targets = CreatePartitions($"load{_createdTopics}", partitions, isDurable);
         return new LoadTopic(usesTls ? [.. targets.Select(AddTlsPort)] : targets, cancellationToken);
     }
 

@@ -9,15 +9,18 @@ internal sealed class ProduceRow(string name, int partitions, ProduceShape shape
     // The data must fit in the page cache. Otherwise the benchmark would measure the disk.
     private const long MaxBytes = 1500 * RowRun.Megabyte;
 
+    private const int MaxFloorPartitions = 8;
+
+    /// <summary>Whether Kafka syncs each record too, as the others always do.</summary>
     public bool IsDurable { get; init; }
 
     private bool IsCompressed => shape.Codec != CompressionCodec.None;
 
     private string RateUnit => shape.Records > 1 ? Units.Throughput : Units.RequestRate;
 
-    // The floor neither decompresses nor decrypts.
+    // The floor neither decompresses nor decrypts, and syncs its files one by one.
     public override bool Supports(string system, int nodes) =>
-        system != SystemNames.Floor || !(IsCompressed || NeedsTls);
+        system != SystemNames.Floor || !(IsCompressed || NeedsTls || partitions > MaxFloorPartitions);
 
     public override IEnumerable<Dictionary<string, double>> MeasureRounds(RowRun run)
     {

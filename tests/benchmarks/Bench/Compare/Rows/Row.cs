@@ -16,6 +16,8 @@ internal abstract class Row(string name)
         [
             new ProduceRow("produce-64", partitions: 8, OneSmallRecord with { Connections = 64, InFlight = 5 }),
             new ProduceRow("produce-1", partitions: 1, OneSmallRecord),
+            new ProduceRow("produce-512", partitions: 512, OneSmallRecord with { Connections = 512 }),
+            new ProduceRow("produce-4000", partitions: 4000, OneSmallRecord with { Connections = 4000 }),
             new ProduceRow("durable", partitions: 4, Batches with { Connections = 64, Records = 1 })
             {
                 IsDurable = true,

@@ -15,9 +15,6 @@ internal sealed class FloorServer(string folder)
     /// <summary>The command by which <c>bench compare</c> starts it.</summary>
     public const string Command = "serve-floor";
 
-    /// <summary>A topic whose name begins with this is synced before its records are acknowledged.</summary>
-    public const string DurablePrefix = "sync";
-
     private readonly Dictionary<int, FloorConnection> _connections = [];
     private readonly Dictionary<int, FloorLog> _logs = [];
     private readonly List<FloorConnection> _served = [];
@@ -45,7 +42,7 @@ internal sealed class FloorServer(string folder)
             }
 
             // Acknowledgements wait until here, so that one sync covers the appends of all connections.
-            SyncDurableLogs();
+            SyncLogs();
             _served.ForEach(connection => connection.AcknowledgeAppends());
             _served.Clear();
         }
@@ -70,13 +67,8 @@ internal sealed class FloorServer(string folder)
         connection.Dispose();
     }
 
-    private void SyncDurableLogs()
+    private void SyncLogs()
     {
-        if (!_topic.StartsWith(DurablePrefix, StringComparison.Ordinal))
-        {
-            return;
-        }
-
         foreach (var log in _logs.Values)
         {
             log.SyncAppends();
