@@ -17,7 +17,7 @@ internal sealed partial class PluginVersions
     private const string FirstBuiltInVersion = "0.1.0";
 
     /// <summary>The versions of built-in plug-ins in earlier releases. Stored configurations may name them.</summary>
-    private static readonly string[] ReleasedBuiltInVersions = [FirstBuiltInVersion, "0.4.0"];
+    private static readonly string[] ReleasedBuiltInVersions = [FirstBuiltInVersion, "0.4.0", "0.5.0"];
 
     private readonly List<VersionRange> _ranges = [];
 

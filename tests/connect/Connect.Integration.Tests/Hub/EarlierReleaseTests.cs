@@ -31,6 +31,7 @@ public sealed class EarlierReleaseTests : IDisposable
     [InlineData("(,0.1.0]")]
     [InlineData("0.4.0.62500000", 4)]
     [InlineData("[0.4.0]", 4)]
+    [InlineData("[0.5.0]", 5)]
     public async Task A_package_built_against_an_earlier_release_installs_and_works(string range, ushort minorOfApi = 1)
     {
         await InstallAsync(range, minorOfApi);

@@ -1,4 +1,5 @@
 using System.Text;
+using System.Text.RegularExpressions;
 
 namespace Milena.Repository.Tests.PublicApi;
 
@@ -6,11 +7,32 @@ namespace Milena.Repository.Tests.PublicApi;
 /// One thing that a user's program may rely on: a type's declaration, one of its base types, a member, or a default
 /// value.
 /// </summary>
-internal sealed record ApiFact(string Type, string Text)
+internal sealed partial record ApiFact(string Type, string Text)
 {
     public const string Inheritable = "can be inherited";
 
     private const string Indent = "  ";
+
+    /// <summary>The type's name with its namespace and outer types, but without type parameters.</summary>
+    public string QualifiedTypeName => RemoveTypeArguments(Type);
+
+    public string TypeName => QualifiedTypeName.Split('.')[^1];
+
+    /// <summary>The name by which a program uses this fact: that of the member, or else that of the type.</summary>
+    public string Name
+    {
+        get
+        {
+            if (Text == Inheritable || Text.StartsWith(':'))
+            {
+                return TypeName;
+            }
+
+            var declaration = RemoveTypeArguments(Text.Split([" = ", " where "], StringSplitOptions.None)[0]);
+            var member = MemberName().Match(declaration);
+            return member.Success ? member.Value : TypeName;
+        }
+    }
 
     /// <summary>Writes each type on a line, and its facts indented below it.</summary>
     public static string FormatListing(IEnumerable<ApiFact> facts)
@@ -45,12 +67,12 @@ internal sealed record ApiFact(string Type, string Text)
     }
 
     /// <summary>A program breaks when a fact is gone, or when it must implement or set something new.</summary>
-    public static IEnumerable<string> FindBreakingChanges(
+    public static IEnumerable<ApiBreak> FindBreakingChanges(
         IReadOnlySet<ApiFact> released, IReadOnlyList<ApiFact> current)
     {
         foreach (var fact in released.Except(current))
         {
-            yield return $"{fact.Type} has lost: {fact.Text}";
+            yield return ApiBreak.Lost(fact);
         }
 
         var releasedTypes = released.Select(fact => fact.Type).ToHashSet();
@@ -65,11 +87,28 @@ internal sealed record ApiFact(string Type, string Text)
             var extendsInterface = fact.Text.StartsWith(':') && releasedInterfaces.Contains(fact.Type);
             if (mustBeImplemented || mustBeSet || extendsInterface)
             {
-                yield return $"{fact.Type} now demands: {fact.Text}";
+                yield return ApiBreak.Demanded(fact);
             }
         }
     }
 
     // Ignores the text after " = ", because a string value could contain the keyword.
     private bool HasKeyword(string keyword) => Text.Split(" = ")[0].Split(' ').Contains(keyword);
+
+    private static string RemoveTypeArguments(string text)
+    {
+        while (InnermostTypeArguments().IsMatch(text))
+        {
+            text = InnermostTypeArguments().Replace(text, "");
+        }
+
+        return text;
+    }
+
+    [GeneratedRegex("<[^<>]*>")]
+    private static partial Regex InnermostTypeArguments();
+
+    /// <summary>An unqualified name before parameters, before accessors, or at the end of a field.</summary>
+    [GeneratedRegex(@"(?<![\w.])\w+(?=\(| \{|$)")]
+    private static partial Regex MemberName();
 }

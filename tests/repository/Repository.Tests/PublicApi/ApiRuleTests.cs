@@ -101,7 +101,31 @@ public sealed class ApiRuleTests
             CompileApi(Library.Replace(before, after, StringComparison.Ordinal)).Except(CompileApi(Library)));
     }
 
-    private static IEnumerable<string> FindBreakingChanges(string before, string after)
+    [Theory]
+    [InlineData("sink.Open();", "Open()", "Open(int mode)", false)]
+    [InlineData("Sink sink; sink.Close();", "Open()", "Open(int mode)", false)]
+    [InlineData("Sink sink; sink.Open();", "Open()", "Open(int mode)", true)]
+    [InlineData("Sink sink; sink.Size = 1;", "set;", "init;", true)]
+    [InlineData("Sink sink; sink.Write(1, ref length);", "ref int", "int", true)]
+    [InlineData("Sink sink; sink.Send();", "times = 3", "times = 4", true)]
+    [InlineData("Sink.Usage", "two", "three", true)]
+    [InlineData("Sink sink; sink.Send(pair: new() { First = 1 });", "int First", "long First", true)]
+    [InlineData("Sink sink; sink.Open(); list.First();", "int First", "long First", false)]
+    [InlineData("class FileSink : Sink", "// More", "protected abstract void Reset();", true)]
+    [InlineData("new Box<int>()", "// More", "protected abstract void Reset();", false)]
+    [InlineData("new Box<int>()", "Box<T> { }", "Box<T> { public Box(int size) { } }", true)]
+    [InlineData("Level.Low", "Low = 1", "Low = 2", true)]
+    public void Only_a_break_of_what_the_manual_names_needs_an_upgrade_step(
+        string manual, string before, string after, bool needsStep)
+    {
+        var documented = DocumentedApi.Find(CompileApi(Library), manual);
+        var breaks = FindBreakingChanges(before, after).ToList();
+        Assert.NotEmpty(breaks);
+        Assert.Equal(needsStep, documented.FindBreaksWithoutStep(breaks, "Restart the nodes.").Any());
+        Assert.Empty(documented.FindBreaksWithoutStep(breaks, $"Change your uses of `{breaks[0].Name}`."));
+    }
+
+    private static IEnumerable<ApiBreak> FindBreakingChanges(string before, string after)
     {
         var released = ApiFact.ParseListing(ApiFact.FormatListing(CompileApi(Library))).ToHashSet();
         return ApiFact.FindBreakingChanges(
