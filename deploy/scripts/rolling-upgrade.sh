@@ -78,12 +78,6 @@ done
 version=$("$new" --version 2>&1) || true
 release=""
 if [[ $version =~ (^|\ )0\.([0-9]+)\. ]]; then release=${BASH_REMATCH[2]}; fi
-# All releases up to 0.3.0 print this version.
-if [[ $version =~ (^|\ )0\.1\.0 ]]; then
-  release=3
-  echo "rolling-upgrade: warning: $new is release 0.3.0 or earlier. On a topic that was ever mirrored," \
-    "0.2.0 and 0.1.0 may drop a producer's first records. See \"Downgrade\" in docs/operate/upgrade.md." >&2
-fi
 
 for pid in "${nodes[@]}"; do
   mapfile -d '' -t arguments <"/proc/$pid/cmdline"
@@ -102,7 +96,7 @@ for pid in "${nodes[@]}"; do
   # The cluster would refuse the node too, but only after it has stopped. Releases before 0.5.0 have no such metric.
   level=$(curl --silent --max-time 10 "http://$health/metrics" | sed -nE 's/^milena_release_level(\{.*\})? ([0-9]+)$/\2/p') || true
   [ -z "$level" ] || [ -z "$release" ] || [ "$release" -ge "$level" ] ||
-    fail "The cluster uses features of release 0.$level.0, and refuses $new. Process $pid has not been touched. See \"Downgrade\" in docs/operate/upgrade.md."
+    fail "The cluster uses features of release 0.$level.0, and refuses $new. Process $pid has not been touched. Downgrades are not supported."
   kill -TERM "$pid"
   end=$((SECONDS + timeout))
   while [ -n "$(program_of "$pid")" ]; do

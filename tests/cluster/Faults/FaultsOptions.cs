@@ -102,7 +102,7 @@ public sealed record FaultsOptions
           --acks 1|all       1: without idempotence, and only paused-ahead is inflicted unless --kinds says otherwise:
                              it loses records, and has to be told so (default: all)
           --logs FOLDER      keeps what the nodes print there, and what each of them said when about leaders and ISRs
-          --from PROGRAM     milena of another build, as which all nodes begin: what upgraded goes from and back to
+          --from PROGRAM     milena of another build, as which all nodes begin: what upgraded starts from
           --set KEY=VALUE    a setting for all nodes, such as milena.log-level=debug
           --help             this text
 

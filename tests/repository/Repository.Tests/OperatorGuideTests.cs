@@ -67,7 +67,7 @@ public sealed class OperatorGuideTests(ObjectServer store) : IClassFixture<Objec
             reader.Run(Tiered.GetSingleBlock("bash", "milena topic create"));
             reader.RunUntil(Tiered.GetSingleBlock("bash", "curl").With(Metrics, metrics), "(?s)remotecopy.*offline 0");
             ChangeSettings(reader);
-            RaiseAndLowerFeatureLevels(reader);
+            RaiseFeatureLevels(reader);
             reader.Run(Page.Guide("operate/security").GetSingleBlock("bash", "secure init"));
             Assert.Contains("node-3.pem", reader.Run("ls secured"), StringComparison.Ordinal);
         }
@@ -187,12 +187,10 @@ public sealed class OperatorGuideTests(ObjectServer store) : IClassFixture<Objec
         reader.RunUntil(page.GetSingleBlock("bash", "milena config describe"), @"session\.timeout\.ms\s+50000");
     }
 
-    private static void RaiseAndLowerFeatureLevels(ReaderOfGuide reader)
+    private static void RaiseFeatureLevels(ReaderOfGuide reader)
     {
         var page = Page.Guide("operate/upgrade");
         reader.Run(page.GetSingleBlock("bash", "transaction.version"));
         reader.RunUntil(page.GetSingleBlock("bash", "milena cluster features"), @"milena\.version");
-        reader.Run("milena topic create accounts --set milena.key.index=true --set milena.key.partitioner=crc32");
-        reader.RunUntil(page.GetSingleBlock("bash", "--downgrade"), "the topic accounts", exitCode: 1);
     }
 }

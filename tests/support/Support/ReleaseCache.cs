@@ -17,6 +17,9 @@ public static partial class ReleaseCache
         .Matches(File.ReadAllText(Checkout.PathOf("docs/reference/releases.md")))
         .ToDictionary(row => row.Groups["version"].Value, row => row.Groups["commit"].Value);
 
+    /// <summary>Gets the version of the newest release, which is the only start of a rolling upgrade.</summary>
+    public static string Newest { get; } = Commits.Keys.MaxBy(Version.Parse)!;
+
     /// <returns>The folder of the release's program, or null in a clone without its commit.</returns>
     public static string? FindOrBuild(string version) => FindOrBuild(version, isPrecompiled: false);
 
@@ -64,8 +67,8 @@ public static partial class ReleaseCache
             var archive = Path.Combine(sources, "sources.tar");
             ExternalProgram.Run("git", "-C", Checkout.Root, "archive", "--output", archive, commit).EnsureSuccess();
             ExternalProgram.Run("tar", "-xf", archive, "-C", sources).EnsureSuccess();
-            // A release is for .NET 10. It is built and run with today's .NET, whose new warnings and advisories must
-            // not fail it.
+            // A release may be for an earlier .NET. It is built and run with today's, whose new warnings and advisories
+            // must not fail it.
             File.Delete(Path.Combine(sources, "global.json"));
             BuildProject(
                 Path.Combine(sources, "src", "Node"),
@@ -77,7 +80,8 @@ public static partial class ReleaseCache
 
             // The folder gets its name last, so that an interrupted copy is not taken for a release.
             var partial = Directory.CreateDirectory($"{target}.partial").FullName;
-            ExternalProgram.Run("cp", "-R", $"{sources}/src/Node/bin/Release/net10.0/.", partial).EnsureSuccess();
+            var built = Directory.GetDirectories($"{sources}/src/Node/bin/Release").Single();
+            ExternalProgram.Run("cp", "-R", $"{built}/.", partial).EnsureSuccess();
             Directory.Move(partial, target);
         }
         finally

@@ -13,20 +13,6 @@ internal sealed class CredentialSteps(SecuredSite site, SiteHealth health, Stead
         CopyCertificates();
     }
 
-    /// <summary>Adds the settings that <c>milena doctor</c> names on a cluster from 0.4.0.</summary>
-    public void Harden()
-    {
-        RenewCertificates();
-        site.ConfigureNodes("milena.cluster-tls-name", "node.milena.internal");
-        site.ConfigureNodes("milena.security.strict", "true");
-        foreach (var node in site.Nodes)
-        {
-            node.Restart();
-        }
-
-        health.ExpectDoctorWithout("strict|chmod|certificate");
-    }
-
     public void ChangeAuthority()
     {
         site.RunSecure("change-ca --step trust");

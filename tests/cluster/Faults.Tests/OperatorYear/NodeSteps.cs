@@ -17,18 +17,7 @@ internal sealed class NodeSteps(SecuredSite site, SiteHealth health, SteadyLoad 
     public void GrowToThree()
     {
         var program = site.Nodes[0].Program;
-        SecuredNode[] added = [site.IssueNode(program), site.IssueNode(program)];
-        if (program == NodeProcess.Program)
-        {
-            AddNodes(added);
-        }
-        else
-        {
-            // A controller of 0.4.0 does not support milena cluster add.
-            StartNodes(added);
-            health.ExpectOutput("cluster quorum", "three voters", quorum => Regex.Count(quorum.Output, "voter") == 2);
-        }
-
+        AddNodes([site.IssueNode(program), site.IssueNode(program)]);
         site.UpdateBootstrapServers();
         site.Run($"partition reassign {SteadyLoad.Topic} --replicas 3 --wait");
         site.Run($"config set topic {SteadyLoad.Topic} min.insync.replicas=2");
@@ -46,10 +35,10 @@ internal sealed class NodeSteps(SecuredSite site, SiteHealth health, SteadyLoad 
         var last = site.Nodes[^1];
         var heldBack = new Regex($@"^milena\.version .* {last.Id}$", RegexOptions.Multiline);
         health.ExpectOutput("cluster features", "the old node", features => heldBack.IsMatch(features.Output));
-        Assert.Equal(1, site.TryRun("cluster upgrade milena.version=5").ExitCode);
+        Assert.Equal(1, site.TryRun("cluster upgrade milena.version=6").ExitCode);
 
         UpgradeNode(last);
-        site.Run("cluster upgrade milena.version=5");
+        site.Run("cluster upgrade milena.version=6");
     }
 
     /// <summary>The first node has only its own address in its join list, so the others must find it.</summary>

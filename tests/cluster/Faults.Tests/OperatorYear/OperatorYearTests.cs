@@ -6,8 +6,8 @@ namespace Milena.Faults.Tests.OperatorYear;
 
 /// <summary>Takes one secured cluster under load through the manual's procedures, with only its commands.</summary>
 /// <remarks>
-/// <c>STEPS=renew,move</c> selects steps. Every run begins with one node and grows to three: of 0.4.0 if it has the
-/// step <c>upgrade</c>, and otherwise of this build. A failed run keeps its folder, with all logs and disks.
+/// <c>STEPS=renew,move</c> selects steps. Every run begins with one node and grows to three: of the newest release
+/// if it has the step <c>upgrade</c>, and otherwise of this build. A failed run keeps its folder, with logs and disks.
 /// </remarks>
 [Collection(nameof(CampaignTests))]
 public sealed class OperatorYearTests(ITestOutputHelper output)
@@ -42,14 +42,13 @@ public sealed class OperatorYearTests(ITestOutputHelper output)
             new("replace", nodes.ReplaceDeadNode),
             new("shrink", nodes.ShrinkToThree),
             new("renew", credentials.RenewCertificates),
-            new("harden", credentials.Harden),
             new("change-ca", credentials.ChangeAuthority),
             new("change-password", credentials.ChangePassword),
             new("move", nodes.MoveToNewAddresses),
             new("recover", nodes.LoseQuorumAndRecover),
         ]);
 
-        nodes.StartOneNode(steps[0].Name == UpgradeStep ? FindReleaseOrSkip("0.4.0") : NodeProcess.Program);
+        nodes.StartOneNode(steps[0].Name == UpgradeStep ? FindReleaseOrSkip(ReleaseCache.Newest) : NodeProcess.Program);
         nodes.GrowToThree();
         foreach (var step in steps)
         {

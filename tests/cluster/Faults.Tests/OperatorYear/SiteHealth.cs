@@ -64,10 +64,7 @@ internal sealed partial class SiteHealth(SecuredSite site)
     [GeneratedRegex(" +")]
     private static partial Regex Padding();
 
-    /// <summary>
-    /// The setup of 0.4.0, until the operator hardens it; and the machine that runs the test, which may be overloaded
-    /// or short of disk space.
-    /// </summary>
-    [GeneratedRegex("strict|chmod|If such pauses are normal|The volume .* % free")]
+    /// <summary>The machine that runs the test may be overloaded, or short of disk space.</summary>
+    [GeneratedRegex("If such pauses are normal|The volume .* % free")]
     private static partial Regex ToleratedWarning();
 }

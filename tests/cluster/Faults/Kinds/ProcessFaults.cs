@@ -34,7 +34,7 @@ internal static class ProcessFaults
             Needs.Nothing,
             PauseAhead),
         new("restarted", "SIGTERM of a node, which is started again when it has ended", Bar.Seconds(2, 5), Needs.Nothing, Restart),
-        new("upgraded", "SIGTERM of a node, which is started again as the other of two builds", Bar.Seconds(2, 5), Needs.AnotherBuild, Upgrade),
+        new("upgraded", "SIGTERM of a node, which is started again as this build", Bar.Seconds(2, 5), Needs.AnotherBuild, Upgrade),
         new("all-killed", "kill -9 of all nodes at once, which are started at once", Bar.OnlyMax(8), Needs.Nothing, KillAll),
         new("all-restarted", "SIGTERM of all nodes at once, which are started when all have ended", null, Needs.Nothing, RestartAll),
         new(
@@ -142,19 +142,13 @@ internal static class ProcessFaults
         scene.Cluster.Start(late);
     }
 
-    /// <summary>
-    /// Switches the next node to the other build. After all nodes have switched, they switch back one at a time, so the
-    /// cluster usually runs both builds.
-    /// </summary>
+    /// <summary>Replaces the next node that runs the other build. After the last one, it restarts any node.</summary>
     private static void Upgrade(Scene scene)
     {
-        var first = scene.Cluster.Node(1);
         var id = scene.Cluster.Ids.FirstOrDefault(
-            id => scene.Cluster.Node(id).Executable != first.Executable, defaultValue: 1);
-        var node = scene.Cluster.Node(id);
-        var nextExecutable = node.Executable == NodeProcess.Program ? scene.Cluster.From! : NodeProcess.Program;
-        scene.Print($"node {id}, which becomes {nextExecutable}");
-        Restart(scene, id, () => node.Executable = nextExecutable);
+            id => scene.Cluster.Node(id).Executable != NodeProcess.Program, defaultValue: scene.AnyNode());
+        scene.Print($"node {id}, which becomes {NodeProcess.Program}");
+        Restart(scene, id, () => scene.Cluster.Node(id).Executable = NodeProcess.Program);
     }
 
     private static void KillAll(Scene scene)

@@ -56,7 +56,6 @@ public sealed class RealCluster : IDisposable
         Network = network;
         _disks = disks;
         Clocks = clocks;
-        From = from;
         _clusterPorts = [.. Ids.Select(_ => FreePorts.InARow(2))];
         _registryPorts = registries ? [.. Ids.Select(_ => FreePorts.One())] : null;
         _healthPorts = health ? [.. Ids.Select(_ => FreePorts.One())] : null;
@@ -81,9 +80,6 @@ public sealed class RealCluster : IDisposable
     public NodeNetwork? Network { get; }
 
     public IReadOnlyList<WallClock>? Clocks { get; }
-
-    /// <summary>The program of another build; null where there is none.</summary>
-    public string? From { get; }
 
     public IReadOnlyList<SmallDisk>? Disks => _disks;
 

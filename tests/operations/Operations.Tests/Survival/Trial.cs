@@ -37,8 +37,7 @@ internal sealed class Trial : IAsyncDisposable
         _random = new Random(seed);
         IsVariant = seed % 2 == 0;
 
-        // The earlier release does not know this setting.
-        string[] copySettings = column == Column.Upgrade ? [] : ["milena.connect.hub.accept.copies=true"];
+        string[] copySettings = ["milena.connect.hub.accept.copies=true"];
         First = CreateSite("first", [$"milena.connect.hub.feeds={PluginSource.Feed}", .. copySettings]);
         Second = CreateSite("second", copySettings);
         Deployment = new Deployment(First, "shop") { Target = Second };

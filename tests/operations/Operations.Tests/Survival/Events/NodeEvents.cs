@@ -8,7 +8,7 @@ namespace Milena.Operations.Tests.Survival.Events;
 /// <summary>The events that need no mirror, and leave the topics as they are.</summary>
 internal static class NodeEvents
 {
-    public const string EarlierRelease = "0.4.0";
+    public const string EarlierRelease = "0.5.0";
 
     private const int MaxOrdersDuringBackup = 6 * Order.Customers;
 
