@@ -39,7 +39,7 @@ internal static class ProduceCommand
         var delete =
             new Option<bool>("--delete")
             {
-                Description = "one record with --key and no value, which deletes the key from a compacted topic",
+                Description = "a record with --key and no value in each partition that has the key, which deletes it",
             };
         var headers = CreateHeaderOption();
         var partition = new Option<int?>("--partition")
@@ -78,6 +78,15 @@ internal static class ProduceCommand
             var encodeValue = await CreateEncoderAsync(
                 writer, name, isKey: false, session.Get(valueFormat), session.Stopped).ConfigureAwait(false);
             var recordHeaders = session.Get(headers)!.Select(ParseHeader).ToList();
+            if (session.Get(delete) && session.Get(partition) is null)
+            {
+                var tombstones = await writer.DeleteKeyAsync(
+                    name, EncodeOption(encodeKey, session.Get(key)!), recordHeaders, session.Stopped)
+                    .ConfigureAwait(false);
+                WriteResult(session, name, tombstones.Count);
+                return;
+            }
+
             var isSingleRecord = session.Get(delete) || session.Has(value);
             using var input = isSingleRecord
                 ? null
@@ -160,10 +169,7 @@ internal static class ProduceCommand
                 throw new CommandException(message);
             }
 
-            session.Output.WriteResult(
-                $"Wrote {ErrorText.Count(sent.WrittenCount, "record")} to '{name}'.",
-                ("topic", name),
-                ("records", sent.WrittenCount));
+            WriteResult(session, name, sent.WrittenCount);
         }) { topic, value, file, key, separator, delete, headers, partition, keyFormat, valueFormat, registry };
     }
 
@@ -177,6 +183,22 @@ internal static class ProduceCommand
 
     /// <summary>A blank line is skipped, except in formats where it is a valid empty value.</summary>
     public static bool SkipsBlankLines(string? format) => format is not (null or "text" or "hex" or "base64");
+
+    private static void WriteResult(Session session, string topic, long records) =>
+        session.Output.WriteResult(
+            $"Wrote {ErrorText.Count(records, "record")} to '{topic}'.", ("topic", topic), ("records", records));
+
+    private static byte[] EncodeOption(Func<string, byte[]> encode, string text)
+    {
+        try
+        {
+            return encode(text);
+        }
+        catch (FormatException e)
+        {
+            throw new CommandException(e.Message);
+        }
+    }
 
     private static bool IsSkippedLine(string? line, string? separator, string? valueFormat)
     {

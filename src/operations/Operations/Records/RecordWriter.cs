@@ -145,6 +145,28 @@ public sealed class RecordWriter(MilenaClient client, ISchemaRegistry? registry)
         CancellationToken cancellation = default) =>
         await client.SendAsync(topic, key, value, headers, partition, null, cancellation).ConfigureAwait(false);
 
+    /// <summary>Writes a tombstone to each partition that has the key, or else to the key's usual partition.</summary>
+    /// <remarks>
+    /// Other partitions get none. A consumer could read it after a later value of the key, and drop that value.
+    /// </remarks>
+    /// <exception cref="ClientException">A partition does not respond, or the cluster refuses a record.</exception>
+    public async Task<IReadOnlyList<RecordPosition>> DeleteKeyAsync(
+        string topic,
+        byte[] key,
+        IReadOnlyList<KeyValuePair<string, byte[]?>>? headers = null,
+        CancellationToken cancellation = default)
+    {
+        var partitions =
+            await new KeyLocator(client, topic).FindPartitionsAsync(key, cancellation).ConfigureAwait(false);
+        if (partitions.Count == 0)
+        {
+            return [await SendAsync(topic, key, null, headers, partition: null, cancellation).ConfigureAwait(false)];
+        }
+
+        var tombstones = partitions.Select(partition => SendAsync(topic, key, null, headers, partition, cancellation));
+        return await Task.WhenAll(tombstones).ConfigureAwait(false);
+    }
+
     /// <summary>
     /// Like <see cref="SendAsync"/>, but does not wait for the cluster. <see cref="FlushAsync"/> reports whether all
     /// records were written.

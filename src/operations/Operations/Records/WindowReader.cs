@@ -1,3 +1,4 @@
+using System.Diagnostics;
 using System.Runtime.CompilerServices;
 using Milena.Client;
 using Milena.Model;
@@ -34,6 +35,12 @@ public sealed class WindowReader(
 
     /// <summary>The exclusive end offset of each range that is still being read.</summary>
     private readonly Dictionary<int, long> _openRanges = [];
+
+    /// <summary>
+    /// How long a read may make no progress before it throws a <see cref="ClientException"/>. If null, it retries for
+    /// as long as a partition cannot be read.
+    /// </summary>
+    internal TimeSpan? StallTimeout { get; init; }
 
     /// <summary>Reads the ranges and passes on each record, to be counted or searched.</summary>
     /// <param name="windows">The first offset and the exclusive end offset of each partition.</param>
@@ -121,11 +128,26 @@ public sealed class WindowReader(
 
     private bool HasPassed(int partition, long to) => _consumer.Position(new TopicPartition(topic, partition)) >= to;
 
+    private bool HasPassedAll() => _openRanges.All(pair => HasPassed(pair.Key, pair.Value));
+
+    private long SumPositions() =>
+        _openRanges.Keys.Sum(partition => _consumer.Position(new TopicPartition(topic, partition)) ?? 0);
+
+    private ClientException CreateStallError()
+    {
+        var unread = _openRanges.Where(pair => !HasPassed(pair.Key, pair.Value)).Select(pair => $"{topic}-{pair.Key}");
+        return new ClientException(
+            ErrorCode.RequestTimedOut,
+            $"The brokers do not serve the remaining records of {string.Join(", ", unread)}. Run milena doctor.");
+    }
+
     /// <returns>Empty when the ranges hold no more records.</returns>
     private async ValueTask<IReadOnlyList<RawRecord>> ReadNextBatchAsync(CancellationToken cancellation)
     {
         using var fetchCancellation = CancellationTokenSource.CreateLinkedTokenSource(cancellation);
         var next = _consumer.NextBatchAsync(fetchCancellation.Token).AsTask();
+        var positions = SumPositions();
+        var stalled = Stopwatch.StartNew();
         while (!next.IsCompleted)
         {
             var completed = await Task.WhenAny(next, Task.Delay(PositionCheckInterval, fetchCancellation.Token))
@@ -135,7 +157,14 @@ public sealed class WindowReader(
                 break;
             }
 
-            if (_openRanges.All(pair => HasPassed(pair.Key, pair.Value)))
+            // Positions also advance without records, past aborted ones.
+            if (SumPositions() != positions)
+            {
+                positions = SumPositions();
+                stalled.Restart();
+            }
+
+            if (stalled.Elapsed > StallTimeout || HasPassedAll())
             {
                 await fetchCancellation.CancelAsync().ConfigureAwait(ServiceThreads.IsCurrent);
             }
@@ -147,6 +176,11 @@ public sealed class WindowReader(
         }
         catch (OperationCanceledException) when (!cancellation.IsCancellationRequested)
         {
+            if (stalled.Elapsed > StallTimeout && !HasPassedAll())
+            {
+                throw CreateStallError();
+            }
+
             return [];
         }
         catch (OffsetLostException e)
