@@ -51,9 +51,10 @@ internal sealed class AccessResources(ResourceServers servers)
             [
                 .. (await Admin.ListPoliciesAsync(cancellation)).SelectMany(entry => entry.Policy.SuperUsers),
             ];
+            var credentials = await Admin.DescribeScramUsersAsync(cancellation);
             foreach (var user in users)
             {
-                PlanUser(user, plan);
+                PlanUser(user, credentials.GetValueOrDefault(user.Name) ?? [], plan);
             }
         }
 
@@ -187,26 +188,42 @@ internal sealed class AccessResources(ResourceServers servers)
         return string.Join(", ", parts.Where(part => part.Name is not null).Select(part => $"{part.Type} {part.Name}"));
     }
 
-    private void PlanUser(UserResource user, ResourcePlan plan)
+    /// <remarks>
+    /// Brokers reveal no password, so a given one is always set. That includes mechanisms that the file does not name,
+    /// with which an old password would stay valid.
+    /// </remarks>
+    private void PlanUser(UserResource user, IReadOnlyList<ScramCredential> existing, ResourcePlan plan)
     {
-        var before = _users.FirstOrDefault(resource => resource.Name == user.Name);
-        var unchanged = before is null || plan.Options.RenewsSecrets ? [] : before.Mechanisms;
-        if (user.Password.Text is not null && user.Mechanisms.Intersect(unchanged).Any())
+        List<ScramMechanism> missing = [.. user.Mechanisms.Except(existing.Select(credential => credential.Mechanism))];
+        var isRenewal = missing.Count == 0;
+        if (isRenewal && user.Password.Text is null && !plan.Options.CountsSecrets)
         {
-            plan.NoteUncomparedSecret();
+            return;
         }
 
-        List<ScramMechanism> missing = [.. user.Mechanisms.Except(unchanged)];
-        if (missing.Count > 0
-            && plan.CheckValueAvailable(user, $"password of the user {user.Name}", user.Password, isSet: false))
+        if (!plan.CheckValueAvailable(user, $"password of the user {user.Name}", user.Password, isSet: false))
         {
-            plan.Add(new(
-                before is null ? ChangeAction.Create : ChangeAction.Update,
-                "user",
-                user.Name,
-                [$"password for {string.Join(", ", missing.Select(AccessAdministration.NameOf))}"],
-                stop => Admin.SetPasswordAsync(user.Name, user.Password.Text!, missing, stop)));
+            return;
         }
+
+        var password = user.Password.Text!;
+        var mechanisms = existing.Select(credential => credential.Mechanism).Concat(missing).Order();
+        plan.Add(new(
+            existing.Count == 0 ? ChangeAction.Create : ChangeAction.Update,
+            "user",
+            user.Name,
+            [$"password for {string.Join(", ", mechanisms.Select(AccessAdministration.NameOf))}"],
+            async stop =>
+            {
+                await Admin.SetPasswordAsync(user.Name, password, missing, stop);
+                foreach (var (mechanism, iterations) in existing)
+                {
+                    await Admin.SetScramPasswordAsync(user.Name, password, mechanism, iterations, stop);
+                }
+            })
+        {
+            IsSecretRenewal = isRenewal,
+        });
     }
 
     private async Task PlanRulesAsync(

@@ -20,6 +20,11 @@ public sealed record ResourceChange(
     /// <summary>A message that describes what the change irreversibly removes; null if nothing is lost.</summary>
     public string? Loss { get; init; }
 
+    /// <summary>
+    /// Whether the step only sets secrets that the cluster already has. Brokers hide them, so they may be the same.
+    /// </summary>
+    public bool IsSecretRenewal { get; init; }
+
     public string Title => Name.Length == 0 ? Kind : $"{Kind} {Name}";
 }
 
@@ -45,15 +50,15 @@ public delegate IReadOnlyList<string?> SqlTopicFinder(
 /// <param name="Prune">
 /// Whether to delete resources that are not in the file. Affects only the kinds that it lists.
 /// </param>
-/// <param name="RenewsSecrets">
-/// Whether to rewrite passwords and sensitive settings. Brokers hide their values, so they cannot be compared.
+/// <param name="CountsSecrets">
+/// Whether each password and sensitive setting of the file needs a value, and counts as a change.
 /// </param>
 /// <param name="DryRun">Null to leave SQL unchecked until the server runs it.</param>
 /// <param name="Login">
 /// The user who applies the plan, if known. Pruning does not lock this user out.
 /// </param>
 public sealed record PlanOptions(
-    bool Prune = false, bool RenewsSecrets = false, SqlDryRun? DryRun = null, string? Login = null)
+    bool Prune = false, bool CountsSecrets = false, SqlDryRun? DryRun = null, string? Login = null)
 {
     /// <summary>If null, a plan that creates or replaces a stream or table cannot prune topics or subjects.</summary>
     public SqlTopicFinder? SqlTopics { get; init; }
@@ -80,9 +85,12 @@ public sealed class ResourcePlan
     }
 
     /// <summary>
-    /// The changes in execution order. Deletions come last, so that an earlier failure loses no data.
+    /// All steps in execution order. Deletions come last, so that an earlier failure loses no data.
     /// </summary>
-    public IReadOnlyList<ResourceChange> Changes => [.. _changes, .. _deletions];
+    public IReadOnlyList<ResourceChange> Steps => [.. _changes, .. _deletions];
+
+    /// <summary>The steps that count as changes. An applied file has none left.</summary>
+    public IReadOnlyList<ResourceChange> Changes => [.. Steps.Where(CountsAsChange)];
 
     /// <summary>The validation errors. A plan with errors must not be applied.</summary>
     public IReadOnlyList<PlanError> Errors => _errors;
@@ -149,6 +157,8 @@ public sealed class ResourcePlan
         return plan;
     }
 
+    public bool CountsAsChange(ResourceChange step) => !step.IsSecretRenewal || Options.CountsSecrets;
+
     internal void Add(ResourceChange change) => _changes.Add(change);
 
     /// <summary>Adds a deletion if the plan prunes.</summary>
@@ -181,15 +191,6 @@ public sealed class ResourcePlan
 
     internal void AddNote(string note) => _notes.Add(note);
 
-    internal void NoteUncomparedSecret()
-    {
-        const string Note = "Existing passwords and secret settings cannot be compared. Only --secrets changes them.";
-        if (!_notes.Contains(Note))
-        {
-            AddNote(Note);
-        }
-    }
-
     /// <summary>
     /// Whether a value is available. A missing one is an error of the plan, unless the cluster already has a value,
     /// which then stays.
@@ -200,7 +201,7 @@ public sealed class ResourcePlan
         {
             Secrets.Add(value.Source is null ? null : value.Text);
         }
-        else if (isSet && !Options.RenewsSecrets)
+        else if (isSet && !Options.CountsSecrets)
         {
             AddNote($"The {what} stays as it is: {value.Source} does not exist.");
         }

@@ -11,6 +11,7 @@ internal sealed class SettingDifference
     private static readonly string[] RetentionLimits = ["retention.ms", "retention.bytes"];
 
     private readonly List<string> _risks = [];
+    private readonly int _renewedSecrets;
 
     /// <param name="current">All settings of the resource; empty for a new one.</param>
     public SettingDifference(
@@ -31,13 +32,13 @@ internal sealed class SettingDifference
                 continue;
             }
 
-            if (before is not null && IsUpToDate(before, value.Text!, plan.Options))
+            if (before is { IsSensitive: true })
             {
-                if (before.IsSensitive)
-                {
-                    plan.NoteUncomparedSecret();
-                }
-
+                // Brokers hide the value, so it is always set.
+                _renewedSecrets++;
+            }
+            else if (before is not null && HasValue(before, value.Text!))
+            {
                 continue;
             }
 
@@ -70,6 +71,9 @@ internal sealed class SettingDifference
 
     public List<string> Details { get; } = [];
 
+    /// <inheritdoc cref="ResourceChange.IsSecretRenewal"/>
+    public bool IsSecretRenewal => _renewedSecrets == Changes.Count;
+
     /// <summary>A warning if a change may cause brokers to delete records; otherwise null.</summary>
     public string? Loss =>
         _risks.Count == 0 ? null : $"The change of {string.Join(" and ", _risks)} may delete records.";
@@ -77,12 +81,6 @@ internal sealed class SettingDifference
     public static Dictionary<string, Given> Export(
         ConfigResource owner, IReadOnlyDictionary<string, ConfigEntry> settings) =>
         SelectExplicitSettings(owner, settings).ToDictionary(setting => setting.Name, ToExportedValue);
-
-    /// <summary>
-    /// Brokers hide sensitive values, so these cannot be compared, and are set again only on request.
-    /// </summary>
-    private static bool IsUpToDate(ConfigEntry setting, string value, PlanOptions options) =>
-        setting.IsSensitive ? !options.RenewsSecrets : HasValue(setting, value);
 
     /// <summary>The controller stores these defaults as the topic's own settings, so a reset changes nothing.</summary>
     private static bool IsKeyIndexDefault(ConfigEntry setting, IReadOnlyDictionary<string, ConfigEntry> all) =>

@@ -79,6 +79,7 @@ internal sealed class SettingResources(ResourceServers servers)
             stop => admin.AlterConfigsAsync(owner, difference.Changes, stop))
         {
             Loss = difference.Loss,
+            IsSecretRenewal = difference.IsSecretRenewal,
         });
     }
 

@@ -58,11 +58,22 @@ internal sealed partial class TopicResources(ResourceServers servers)
                         admin.AlterConfigsAsync(owner, difference.Changes, stop))
                     {
                         Loss = indexLoss is null ? difference.Loss : $"{indexLoss} {difference.Loss}".TrimEnd(),
+                        IsSecretRenewal = difference.IsSecretRenewal,
                     });
             }
 
-            if (PlanPartitionIncrease(topic, before, plan) is { } total)
+            if (CheckPartitions(topic, before, plan) is { } total)
             {
+                var count = before.Partitions.Count;
+                plan.Add(new(
+                    ChangeAction.Update,
+                    Kind,
+                    topic.Name,
+                    [$"partitions: {count} -> {total} (keys then go to other partitions than before)"],
+                    stop => admin.CreatePartitionsAsync(topic.Name, total, stop))
+                {
+                    Loss = await CompactedKeyMove.FindAsync(admin, topic.Name, difference.Changes, cancellation),
+                });
                 grown.Add(new NewPartitions(topic.Name, total));
                 partitions[topic.Name] = total;
             }
@@ -180,7 +191,7 @@ internal sealed partial class TopicResources(ResourceServers servers)
     }
 
     /// <returns>The new number of partitions; null if it stays.</returns>
-    private int? PlanPartitionIncrease(TopicResource topic, TopicDescription before, ResourcePlan plan)
+    private static int? CheckPartitions(TopicResource topic, TopicDescription before, ResourcePlan plan)
     {
         var name = topic.Name;
         var count = before.Partitions.Count;
@@ -197,18 +208,7 @@ internal sealed partial class TopicResources(ResourceServers servers)
             plan.Reject(topic, $"The topic '{name}' has {count} partitions, and cannot go down to {topic.Partitions}.");
         }
 
-        if (topic.Partitions is not { } total || total <= count)
-        {
-            return null;
-        }
-
-        plan.Add(new(
-            ChangeAction.Update,
-            Kind,
-            name,
-            [$"partitions: {count} -> {total} (keys then go to other partitions than before)"],
-            stop => servers.Admin.CreatePartitionsAsync(name, total, stop)));
-        return total;
+        return topic.Partitions > count ? topic.Partitions : null;
     }
 
     /// <summary>

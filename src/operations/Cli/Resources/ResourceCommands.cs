@@ -36,6 +36,11 @@ internal static class ResourceCommands
             session => options.RunAsync(session, run =>
             {
                 PrintChanges(session, run.Plan.Changes);
+                if (ListUncountedSteps(run.Plan) is { } titles)
+                {
+                    session.Warn([$"Secrets cannot be compared, so 'milena apply' always sets those of: {titles}."]);
+                }
+
                 if (run.Plan.Changes.Count == 0)
                 {
                     PrintUnlessJson(session, "Nothing would change.");
@@ -133,14 +138,8 @@ internal static class ResourceCommands
 
     private static async Task<int> ApplyPlanAsync(Session session, FileRun run, Option<bool> yes)
     {
-        var changes = run.Plan.Changes;
-        if (changes.Count == 0)
-        {
-            PrintUnlessJson(session, "Nothing has to change.");
-            return ExitCodes.Success;
-        }
-
-        var losses = changes.Where(change => change.Loss is not null).ToList();
+        var steps = run.Plan.Steps;
+        var losses = steps.Where(change => change.Loss is not null).ToList();
         if (losses.Count > 0 && !session.Get(yes))
         {
             session.Warn(losses.Select(change => $"{FormatAction(change)} {change.Title}: {change.Loss}"));
@@ -149,9 +148,11 @@ internal static class ResourceCommands
 
         // Ctrl+C takes effect only between changes, so that the output shows exactly which changes were applied.
         var stopped = session.Stopped;
-        foreach (var (appliedCount, change) in changes.Index())
+        var changeCount = run.Plan.Changes.Count;
+        var appliedCount = 0;
+        foreach (var change in steps)
         {
-            var progressNote = $"\n{appliedCount} of {ErrorText.Count(changes.Count, "change")} were made, as listed. Apply the file again for the others.";
+            var progressNote = $"\n{appliedCount} of {ErrorText.Count(changeCount, "change")} were made, as listed. Apply the file again for the others.";
             if (stopped.IsCancellationRequested)
             {
                 throw new CommandException($"Stopped.{progressNote}", ExitCodes.Failure);
@@ -167,12 +168,35 @@ internal static class ResourceCommands
                     $"Cannot {FormatAction(change)} {change.Title}: ", e, run.Secrets, progressNote);
             }
 
-            PrintChanges(session, [change]);
+            if (run.Plan.CountsAsChange(change))
+            {
+                appliedCount++;
+                PrintChanges(session, [change]);
+            }
+        }
+
+        var renewed = ListUncountedSteps(run.Plan);
+        if (renewed is not null)
+        {
+            PrintUnlessJson(session, $"Set the secrets of: {renewed}.");
+        }
+
+        if (changeCount == 0)
+        {
+            PrintUnlessJson(session, renewed is null ? "Nothing has to change." : "Nothing else has to change.");
+            return ExitCodes.Success;
         }
 
         await WaitForPropagationAsync(session, run, stopped);
-        PrintUnlessJson(session, $"Applied: {SummarizeChanges(changes)}.");
+        PrintUnlessJson(session, $"Applied: {SummarizeChanges(run.Plan.Changes)}.");
         return ExitCodes.Success;
+    }
+
+    /// <returns>Null if all steps count as changes.</returns>
+    private static string? ListUncountedSteps(ResourcePlan plan)
+    {
+        var titles = plan.Steps.Where(step => !plan.CountsAsChange(step)).Select(step => step.Title).ToList();
+        return titles.Count == 0 ? null : string.Join(", ", titles);
     }
 
     /// <summary>Waits until the servers report the changes, so that the next command finds them.</summary>
@@ -292,7 +316,7 @@ internal static class ResourceCommands
 
         private readonly Option<bool> _secrets = new("--secrets")
         {
-            Description = "also set the passwords of existing users and secret settings of brokers, which cannot be compared"
+            Description = "require all passwords and secret settings of brokers, and count them as changes"
         };
 
         private readonly Option<bool> _unchecked = new("--unchecked-sql")
@@ -348,7 +372,7 @@ internal static class ResourceCommands
                 session.Warn([$"Not in the file, and kept without --prune: {names}{ending}"]);
             }
 
-            var recheckOptions = options with { RenewsSecrets = false, DryRun = null };
+            var recheckOptions = options with { CountsSecrets = false, DryRun = null };
             return await work(
                 new(plan, secrets, () =>
                     ResourcePlan.MakeAsync(desiredResources, connections.Servers, recheckOptions, secrets)));

@@ -3,6 +3,7 @@ using System.Globalization;
 using Milena.Cli.Configs;
 using Milena.Client;
 using Milena.Model;
+using Milena.Operations.Topics;
 using static Milena.Cli.ErrorText;
 
 namespace Milena.Cli.Topics;
@@ -82,6 +83,12 @@ internal static class TopicChanges
             if (changes.Length == 0 && session.Get(partitions) is null)
             {
                 throw new CommandException("There is nothing to change: --partitions, --set or --reset is missing.");
+            }
+
+            if (session.Get(partitions) is not null
+                && await CompactedKeyMove.FindAsync(session.Admin, topic, changes).ConfigureAwait(false) is { } move)
+            {
+                session.Confirm(yes, move);
             }
 
             if (changes.Length > 0)

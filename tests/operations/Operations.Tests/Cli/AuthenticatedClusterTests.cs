@@ -4,6 +4,7 @@ using System.Text.Json.Nodes;
 using Milena.Client;
 using Milena.Commands;
 using Milena.Model;
+using Milena.Operations.Records;
 using Milena.Support;
 using Milena.Testing;
 using Milena.Wire;
@@ -160,6 +161,50 @@ public sealed class AuthenticatedClusterTests(ClosedCluster cluster) : IClassFix
         {
             Directory.Delete(folder, recursive: true);
         }
+    }
+
+    [Fact]
+    public async Task Applying_a_rotated_password_ends_the_old_one_for_every_mechanism()
+    {
+        var admin = cluster.Broker.Client.Admin;
+        await admin.SetScramPasswordAsync("rotated", "old", ScramMechanism.Sha256);
+        await admin.SetScramPasswordAsync("rotated", "old", ScramMechanism.Sha512, iterations: 8192);
+        await cluster.Broker.WaitForMetadataAsync(Wait.Token());
+        var file = Path.GetTempFileName();
+        try
+        {
+            Environment.SetEnvironmentVariable("ROTATED_PASSWORD", "new");
+            await File.WriteAllTextAsync(
+                file, "users: {rotated: {password: {env: ROTATED_PASSWORD}, mechanisms: [SCRAM-SHA-256]}}");
+            await RunAsSuperUserAsync("apply", file);
+        }
+        finally
+        {
+            File.Delete(file);
+        }
+
+        await using var current = Connect("rotated", "new");
+        Assert.Empty(await current.Admin.ListTopicsAsync());
+        await using var former = Connect("rotated", "old");
+        var error = await Assert.ThrowsAsync<ClientException>(() => former.Admin.ListTopicsAsync());
+        Assert.Equal(ErrorCode.SaslAuthenticationFailed, error.Code);
+        Assert.Contains(
+            new ScramCredential(ScramMechanism.Sha512, 8192), (await admin.DescribeScramUsersAsync())["rotated"]);
+    }
+
+    [Fact]
+    public async Task A_user_who_may_not_read_a_topic_deletes_a_key_in_each_partition_with_records()
+    {
+        var client = cluster.Broker.Client;
+        await client.Admin.CreateTopicAsync("unread", partitions: 3);
+        await client.SendAsync("unread", "key", "value", partition: 0);
+        await client.SendAsync("unread", "other", "value", partition: 2);
+        await RunAsSuperUserAsync(["user", "set", "writer"], typed: "secret");
+        await RunAsSuperUserAsync("acl", "allow", "writer", "produce", "--topic", "unread");
+
+        await using var writer = Connect("writer", "secret");
+        var tombstones = await new RecordWriter(writer, registry: null).DeleteKeyAsync("unread", "key"u8.ToArray());
+        Assert.Equal([0, 2], tombstones.Select(position => position.Partition));
     }
 
     private MilenaClient Connect(string user, string password) => MilenaClient.Connect(

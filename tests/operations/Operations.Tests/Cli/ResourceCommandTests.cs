@@ -43,7 +43,9 @@ public sealed class ResourceCommandTests(WholeNode node)
     public async Task Applying_the_documented_example_is_idempotent_and_its_export_plans_no_change()
     {
         var file = await ApplyGuideAsync(node);
-        Assert.Equal("Nothing has to change.\n", AssertSuccess(await node.RunAsync("apply", file)).Output);
+        Assert.Equal(
+            "Set the secrets of: user shop.\nNothing else has to change.\n",
+            AssertSuccess(await node.RunAsync("apply", file)).Output);
         var export = AssertSuccess(await node.RunAsync("export")).Output;
         Assert.Contains(
             "connection.password: {env: CONNECTOR_ARCHIVE_CONNECTION_PASSWORD}", export, StringComparison.Ordinal);
@@ -208,6 +210,24 @@ public sealed class ResourceCommandTests(WholeNode node)
             StringComparison.Ordinal);
         Assert.Contains("delete topic spare: All its records are deleted.", declined.Errors, StringComparison.Ordinal);
         Assert.Contains("spare", await ListTopicsAsync());
+    }
+
+    [Fact]
+    public async Task Adding_partitions_to_a_compacted_topic_with_records_needs_confirmation()
+    {
+        await using var broker = await MilenaTestBroker.StartAsync();
+        AssertSuccess(await ApplyAsync(partitions: 1));
+        await broker.Client.SendAsync("prices", "key", "value");
+
+        var unconfirmed = await ApplyAsync(partitions: 2);
+        Assert.Equal((ExitCodes.Usage, ""), (unconfirmed.ExitCode, unconfirmed.Output));
+        Assert.Contains("two current values", unconfirmed.Errors, StringComparison.Ordinal);
+
+        Task<Run> ApplyAsync(int partitions) => Run.OfAsync(
+        [
+            "apply", "--server", broker.BootstrapServers,
+            node.Write($"topics:\n  prices:\n    partitions: {partitions}\n    settings: {{cleanup.policy: compact}}"),
+        ]);
     }
 
     [Fact]

@@ -27,6 +27,26 @@ public sealed class TopicCommandTests(MilenaFixture milena) : CommandTest(milena
         Assert.Equal(["4", "5"], (await RunAsync("consume", topic, "--from", "earliest", "--values-only")).Lines);
     }
 
+    [Theory]
+    [InlineData("compact", "compact", true)]
+    [InlineData("delete", "compact,delete", true)]
+    [InlineData("delete", "delete", false)]
+    public async Task Adding_partitions_to_a_compacted_topic_with_records_needs_confirmation(
+        string policy, string newPolicy, bool asks)
+    {
+        var topic = NewName("grown");
+        (await RunAsync("topic", "create", topic, "-p", "1", "--set", $"cleanup.policy={policy}")).Succeeded();
+        await Client.SendAsync(topic, "key", "value");
+        string[] settings = newPolicy == policy ? [] : ["--set", $"cleanup.policy={newPolicy}"];
+
+        var unconfirmed = await RunAsync(["topic", "alter", topic, "--partitions", "2", .. settings]);
+        Assert.Equal(asks, unconfirmed.Errors.Contains("two current values", StringComparison.Ordinal));
+        Assert.Equal(asks ? 1 : 2, (await Client.Admin.DescribeTopicAsync(topic)).Partitions.Count);
+
+        (await RunAsync(["topic", "alter", topic, "--partitions", "3", "--yes", .. settings])).Succeeded();
+        Assert.Equal(3, (await Client.Admin.DescribeTopicAsync(topic)).Partitions.Count);
+    }
+
     [Fact]
     public async Task A_topic_is_created_changed_and_deleted()
     {
