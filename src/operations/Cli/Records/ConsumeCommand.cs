@@ -1,5 +1,6 @@
 using System.CommandLine;
 using System.Globalization;
+using Milena.Cli.Access;
 using Milena.Model;
 using Milena.Operations.Records;
 using Milena.Platform;
@@ -67,18 +68,27 @@ internal static class ConsumeCommand
         };
         var readCommitted = new Option<bool>("--read-committed")
         {
-            Description = "leave out the records of aborted transactions, and read no further than an open one",
+            Description = "end without an error at a transaction that stays open",
+        };
+        var readUncommitted = new Option<bool>("--read-uncommitted")
+        {
+            Description = "also the records of aborted and open transactions",
         };
         var registry = RecordOptions.Registry();
         return new ClusterCommand("consume", "read the records of a topic, without a group", async session =>
         {
+            if (session.Get(readCommitted) && session.Get(readUncommitted))
+            {
+                throw new CommandException("--read-committed and --read-uncommitted do not go together.");
+            }
+
             using var schemas = RecordOptions.ConnectToRegistry(session, registry);
             var reader = new TopicReader(session.Client, schemas);
             var undecoded = new DropCounter(TimeProvider.System);
             var query = WithStartPosition(new RecordQuery(session.Get(topic)), session.Get(from)) with
             {
                 Partitions = session.Get(partitions),
-                ReadCommitted = session.Get(readCommitted),
+                ReadCommitted = !session.Get(readUncommitted),
                 Filter = new RecordFilter(
                     session.Get(key), session.Get(value), session.Get(header), ParseCondition(session.Get(where)))
                 {
@@ -95,6 +105,7 @@ internal static class ConsumeCommand
                 keepsBytes: !session.Has(valueFormat));
             var hasStart = session.Has(from) || session.Get(last) is not null;
             var follows = session.Get(follow) || !hasStart;
+            List<string> problems = [];
             try
             {
                 if (session.Get(last) is not null)
@@ -120,16 +131,26 @@ internal static class ConsumeCommand
             {
                 throw new CommandException(e.Message);
             }
+            catch (OpenTransactionException e) when (session.Get(readCommitted))
+            {
+                session.Warn([e.Message]);
+            }
+            catch (OpenTransactionException e)
+            {
+                problems.Add(
+                    $"{e.Message} The output lacks them, even if some are committed. "
+                        + "Wait for them with --follow, or see all records with --read-uncommitted.");
+            }
             catch (OperationCanceledException) when (follows && session.IsStopped)
             {
                 // Ctrl+C is the normal way to stop following. A read with an end is incomplete, so it fails.
             }
 
-            ThrowIfIncomplete(output.DamagedBatches, undecoded.Report());
-        }, "Nothing is committed, and no group notices.")
+            ThrowIfIncomplete(problems, output.DamagedBatches, undecoded.Report());
+        }, "It shows only committed records. It commits no offsets, and no group notices.")
         {
             topic, from, last, follow, max, partitions, key, value, header, where, keyFormat, valueFormat, valuesOnly,
-            readCommitted, registry,
+            readCommitted, readUncommitted, registry,
         };
     }
 
@@ -140,9 +161,8 @@ internal static class ConsumeCommand
         return new DropCause(reason, Topic: record.Topic, Partition: record.Partition, Offset: record.Offset);
     }
 
-    private static void ThrowIfIncomplete(int damagedRanges, DropReport undecoded)
+    private static void ThrowIfIncomplete(List<string> problems, int damagedRanges, DropReport undecoded)
     {
-        List<string> problems = [];
         if (damagedRanges > 0)
         {
             problems.Add($"The output lacks records that are damaged or deleted. Ranges skipped: {damagedRanges}.");
@@ -173,6 +193,11 @@ internal static class ConsumeCommand
         {
             throw new CommandException(
                 $"Without partitions that do not respond: {string.Join(", ", page.Unavailable)}.", ExitCodes.Failure);
+        }
+
+        if (page.Unstable.Count > 0)
+        {
+            throw new OpenTransactionException(page.Unstable);
         }
     }
 

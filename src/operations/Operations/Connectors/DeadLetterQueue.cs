@@ -70,7 +70,14 @@ public sealed class DeadLetterQueue(MilenaClient client, ConnectorDetails connec
 
         try
         {
-            var query = new RecordQuery(Topic) { From = from, MaxText = MaxText, MaxBytes = MaxPageBytes };
+            // Workers write dead letters outside of transactions, and no other writer's transaction may hide one.
+            var query = new RecordQuery(Topic)
+            {
+                From = from,
+                ReadCommitted = false,
+                MaxText = MaxText,
+                MaxBytes = MaxPageBytes,
+            };
             var page = await new TopicReader(client, registry, masks)
                 .SearchAsync(query, cancellation: cancellation)
                 .ConfigureAwait(false);

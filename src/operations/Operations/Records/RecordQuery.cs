@@ -30,8 +30,11 @@ public sealed record RecordQuery(string Topic)
 
     public RecordFilter Filter { get; init; } = RecordFilter.None;
 
-    /// <summary>Whether aborted records are left out, and a partition ends at its first open transaction.</summary>
-    public bool ReadCommitted { get; init; }
+    /// <summary>
+    /// Whether aborted records are left out, and a partition ends at its first open transaction. The reader reports
+    /// what lies behind that as an <see cref="UnstableRange"/>.
+    /// </summary>
+    public bool ReadCommitted { get; init; } = true;
 
     /// <summary>The format of keys. <see cref="PartFormat.Automatic"/> detects it for each record.</summary>
     public PartFormat KeyFormat { get; init; }
@@ -44,12 +47,6 @@ public sealed record RecordQuery(string Topic)
 
     /// <summary>A search also ends when the records that it returns have this size.</summary>
     public long MaxBytes { get; init; } = long.MaxValue;
-
-    /// <summary>
-    /// Whether the search may skip partitions and ranges that are unlikely to match. <see cref="RecordPage.Guess"/>
-    /// reports what was skipped. If the likely ranges contain no match, the search reads everything.
-    /// </summary>
-    public bool MayGuess { get; init; }
 
     /// <summary>Keys, values and headers are cut to this many characters, after the filter was applied.</summary>
     public int MaxText { get; init; } = int.MaxValue;
@@ -72,22 +69,6 @@ public enum SearchEnd
     Stopped,
 }
 
-/// <summary>The ranges that a search skipped as unlikely, although they could contain matches.</summary>
-[Flags]
-public enum SearchGuess
-{
-    None = 0,
-
-    /// <summary>
-    /// Partitions to which the key does not hash. They may hold it if partitions were added or a custom partitioner is
-    /// used.
-    /// </summary>
-    Key = 1,
-
-    /// <summary>Offsets after the first record beyond the time range. They may hold late-arriving records.</summary>
-    Time = 2,
-}
-
 /// <summary>The progress of a search.</summary>
 /// <param name="Records">The number of records read.</param>
 /// <param name="Bytes">The size of their keys, values and headers.</param>
@@ -98,12 +79,13 @@ public sealed record SearchProgress(
 
 /// <param name="Next">The offset at which a further search continues, for each partition.</param>
 /// <param name="Unavailable">Partitions that do not respond. The others were read.</param>
+/// <param name="Unstable">The wanted offsets that open transactions kept the search from reading.</param>
 public sealed record RecordPage(
     SearchProgress Progress,
     SearchEnd End,
     IReadOnlyDictionary<int, long> Next,
     IReadOnlyList<int> Unavailable,
-    SearchGuess Guess)
+    IReadOnlyList<UnstableRange> Unstable)
 {
     /// <summary>
     /// The records, merged by timestamp across partitions. Records of the same partition stay in offset order.

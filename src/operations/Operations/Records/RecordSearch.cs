@@ -4,12 +4,6 @@ using Milena.Platform;
 
 namespace Milena.Operations.Records;
 
-/// <summary>The offset ranges that a search reads.</summary>
-/// <param name="Ranges">The first offset and the exclusive end offset of each partition.</param>
-/// <param name="Unavailable">Partitions that do not respond.</param>
-internal sealed record SearchBounds(
-    Dictionary<int, (long From, long To)> Ranges, IReadOnlyList<int> Unavailable, SearchGuess Guess);
-
 /// <summary>One search: reads growing ranges of all partitions, and merges what it finds by time.</summary>
 internal sealed class RecordSearch(
     RecordQuery query,
@@ -83,7 +77,7 @@ internal sealed class RecordSearch(
 
         var nextOffsets = _partitions.ToDictionary(
             partition => partition.Key, partition => partition.Value.ResumeOffset);
-        return new RecordPage(CreateProgress(_found), GetEndReason(), nextOffsets, bounds.Unavailable, bounds.Guess);
+        return new RecordPage(CreateProgress(_found), GetEndReason(), nextOffsets, bounds.Unavailable, bounds.Unstable);
     }
 
     private SearchEnd GetEndReason()

@@ -1,3 +1,4 @@
+using System.Diagnostics;
 using System.Runtime.CompilerServices;
 using Milena.Client;
 using Milena.Model;
@@ -18,6 +19,13 @@ namespace Milena.Operations.Records;
 public sealed class TopicReader(
     MilenaClient client, ISchemaRegistry? registry, MaskRules? masks = null, bool readsWindows = false)
 {
+    /// <summary>
+    /// How long a read with an end waits for open transactions. Stream processors commit several times in it.
+    /// </summary>
+    private static readonly TimeSpan TransactionTimeout = TimeSpan.FromSeconds(2);
+
+    private static readonly TimeSpan TransactionPollInterval = TimeSpan.FromMilliseconds(50);
+
     private readonly RecordDecoder _decoder = new(registry, masks, readsWindows);
 
     /// <summary>
@@ -43,23 +51,14 @@ public sealed class TopicReader(
         CancellationToken cancellation = default,
         CancellationToken stop = default)
     {
-        var bounds = await FindSearchBoundsAsync(query, cancellation).ConfigureAwait(false);
-        RecordPage page;
-        await using (var windows = new WindowReader(client, query.Topic, bounds.Ranges.Count, query.ReadCommitted))
+        var bounds = await FindSearchBoundsAsync(query, TransactionTimeout, cancellation).ConfigureAwait(false);
+        await using var windows = new WindowReader(client, query.Topic, bounds.Ranges.Count, query.ReadCommitted)
         {
-            using var reservation = Memory?.Open("The search");
-            var search = new RecordSearch(query, bounds, windows, _decoder, progress, reservation);
-            page = await Scheduler.Run(() => search.RunAsync(cancellation, stop), cancellation).ConfigureAwait(false);
-        }
-
-        var hasGuessFailed = page is { Records: [], End: SearchEnd.Complete, Guess: not SearchGuess.None };
-        if (query.From is null && hasGuessFailed)
-        {
-            return await SearchAsync(query with { MayGuess = false }, progress, cancellation, stop)
-                .ConfigureAwait(false);
-        }
-
-        return page;
+            StallTimeout = client.Cluster.Options.CallTimeout,
+        };
+        using var reservation = Memory?.Open("The search");
+        var search = new RecordSearch(query, bounds, windows, _decoder, progress, reservation);
+        return await Scheduler.Run(() => search.RunAsync(cancellation, stop), cancellation).ConfigureAwait(false);
     }
 
     /// <summary>
@@ -70,12 +69,15 @@ public sealed class TopicReader(
     /// Whether to continue with records written later. Otherwise reading ends at the current end offsets.
     /// </param>
     /// <exception cref="ClientException">There is no such topic, or the cluster does not respond.</exception>
+    /// <exception cref="OpenTransactionException">After the last record, if more may lie behind it.</exception>
     public async IAsyncEnumerable<ShownRecord> StreamAsync(
         RecordQuery query, bool follow, [EnumeratorCancellation] CancellationToken cancellation = default)
     {
         var isFromNow = query is { Start: RecordStart.Newest, From: null };
-        var (bounds, unavailable, _) = await FindSearchBoundsAsync(
-            query with { Filter = isFromNow ? RecordFilter.None : query.Filter, MayGuess = false },
+        var needsEnd = !follow && !isFromNow;
+        var (bounds, unavailable, unstable) = await FindSearchBoundsAsync(
+            query with { Filter = isFromNow ? RecordFilter.None : query.Filter },
+            needsEnd ? TransactionTimeout : TimeSpan.Zero,
             cancellation).ConfigureAwait(false);
         if (unavailable.Count > 0)
         {
@@ -86,7 +88,10 @@ public sealed class TopicReader(
 
         var recordsLeft = query.MaxRecords;
         await using var windows =
-            new WindowReader(client, query.Topic, bounds.Count, query.ReadCommitted, reportsDeleted: true);
+            new WindowReader(client, query.Topic, bounds.Count, query.ReadCommitted, reportsDeleted: true)
+            {
+                StallTimeout = follow ? null : client.Cluster.Options.CallTimeout,
+            };
         var ranges = new Dictionary<int, (long From, long To)>();
         foreach (var (partition, bound) in bounds)
         {
@@ -115,6 +120,11 @@ public sealed class TopicReader(
                 }
             }
         }
+
+        if (needsEnd && unstable.Count > 0)
+        {
+            throw new OpenTransactionException(unstable);
+        }
     }
 
     /// <summary>Follows a topic from now on, for a live view that may skip records.</summary>
@@ -122,14 +132,15 @@ public sealed class TopicReader(
     public async Task<RecordTail> FollowAsync(RecordQuery query, CancellationToken cancellation = default)
     {
         var (bounds, _, _) = await FindSearchBoundsAsync(
-            query with { Start = RecordStart.Newest, From = null, Filter = RecordFilter.None }, cancellation)
-            .ConfigureAwait(false);
+            query with { Start = RecordStart.Newest, From = null, Filter = RecordFilter.None },
+            transactionTimeout: TimeSpan.Zero,
+            cancellation).ConfigureAwait(false);
         return new RecordTail(
             this, new WindowReader(client, query.Topic, bounds.Count, query.ReadCommitted), _decoder, query,
             bounds.ToDictionary(bound => bound.Key, bound => bound.Value.To));
     }
 
-    /// <summary>One record, whole.</summary>
+    /// <summary>One record, whole, whatever has become of its transaction.</summary>
     /// <returns>Null where it is deleted meanwhile.</returns>
     public async Task<ShownRecord?> FindAsync(
         RecordQuery query, int partition, long offset, CancellationToken cancellation = default)
@@ -141,6 +152,7 @@ public sealed class TopicReader(
                 Offset = offset,
                 Partitions = [partition],
                 Filter = RecordFilter.None,
+                ReadCommitted = false,
                 MaxRecords = 1,
                 MaxText = int.MaxValue,
                 From = null
@@ -155,7 +167,32 @@ public sealed class TopicReader(
         (await ListOffsetsAsync(query, partitions, OffsetSpec.Latest, cancellation).ConfigureAwait(false))
             .ToDictionary(pair => pair.Key, pair => pair.Value ?? 0);
 
-    private async Task<SearchBounds> FindSearchBoundsAsync(RecordQuery query, CancellationToken cancellation)
+    private async Task<SearchBounds> FindSearchBoundsAsync(
+        RecordQuery query, TimeSpan transactionTimeout, CancellationToken cancellation)
+    {
+        var bounds = await FindWantedRangesAsync(query with { ReadCommitted = false }, cancellation)
+            .ConfigureAwait(false);
+        if (!query.ReadCommitted)
+        {
+            return bounds;
+        }
+
+        // The wanted ranges stay as they are, so transactions that begin later cannot prolong the wait.
+        var waited = Stopwatch.StartNew();
+        while (true)
+        {
+            var stableEnds = await ReadEndOffsetsAsync(query, bounds.Ranges.Keys, cancellation).ConfigureAwait(false);
+            var stable = bounds.CutAt(stableEnds);
+            if (stable.Unstable.Count == 0 || waited.Elapsed >= transactionTimeout)
+            {
+                return stable;
+            }
+
+            await Task.Delay(TransactionPollInterval, cancellation).ConfigureAwait(false);
+        }
+    }
+
+    private async Task<SearchBounds> FindWantedRangesAsync(RecordQuery query, CancellationToken cancellation)
     {
         ArgumentOutOfRangeException.ThrowIfLessThan(query.MaxRecords, 1);
         ArgumentOutOfRangeException.ThrowIfNegative(query.Offset);
@@ -179,21 +216,17 @@ public sealed class TopicReader(
             since = query.Time;
         }
 
-        var before = query.MayGuess ? limits.Before : null;
         var responses = await Task.WhenAll(
             RequestOffsetsAsync(OffsetSpec.Earliest),
             RequestOffsetsAsync(OffsetSpec.Latest),
-            RequestOffsetsAsync(ToOffsetSpec(since)),
-            RequestOffsetsAsync(ToOffsetSpec(before))).ConfigureAwait(false);
+            RequestOffsetsAsync(ToOffsetSpec(since))).ConfigureAwait(false);
         var starts = responses[0]!;
         var ends = responses[1]!;
         var offsetsAtSince = responses[2];
-        var offsetsAtBefore = responses[3];
         var responded = partitions.ToLookup(
             partition => responses.All(response => response?.ContainsKey(partition) ?? true));
 
         var ranges = new Dictionary<int, (long From, long To)>();
-        var guess = SearchGuess.None;
         foreach (var partition in responded[true])
         {
             var to = ends[partition] ?? 0;
@@ -208,12 +241,6 @@ public sealed class TopicReader(
                 NarrowRange(offsetsAtSince[partition] ?? to, to);
             }
 
-            if (query.MayGuess && !limits.IsLikelyPartition(partition, existing.Count))
-            {
-                NarrowByGuess(SearchGuess.Key, from);
-            }
-
-            NarrowByGuess(SearchGuess.Time, offsetsAtBefore?[partition] ?? to);
             if (query.From?.TryGetValue(partition, out var next) is true)
             {
                 if (query.Start == RecordStart.Newest)
@@ -233,19 +260,9 @@ public sealed class TopicReader(
                 from = Math.Clamp(low, from, to);
                 to = Math.Clamp(high, from, to);
             }
-
-            void NarrowByGuess(SearchGuess kind, long end)
-            {
-                if (Math.Max(from, end) < to)
-                {
-                    guess |= kind;
-                }
-
-                NarrowRange(from, end);
-            }
         }
 
-        return new SearchBounds(ranges, [.. responded[false]], guess);
+        return new SearchBounds(ranges, [.. responded[false]], Unstable: []);
 
         async Task<IReadOnlyDictionary<int, long?>?> RequestOffsetsAsync(OffsetSpec? spec) =>
             spec is null

@@ -51,7 +51,7 @@ public sealed record TopicStatistics(
         using var stop = new CancellationTokenSource(Timeout);
         var query = new RecordQuery(topic) { MaxRecords = MaxRecords, MaxBytes = MaxBytes, MaxText = 200 };
         var page = await reader.SearchAsync(query, null, cancellation, stop.Token).ConfigureAwait(false);
-        return Of(page.Records, page.End == SearchEnd.Complete);
+        return Of(page.Records, page is { End: SearchEnd.Complete, Unstable: [] });
     }
 
     public static TopicStatistics Of(IReadOnlyCollection<ShownRecord> records, bool isAll)

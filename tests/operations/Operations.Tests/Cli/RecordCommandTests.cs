@@ -33,7 +33,7 @@ public sealed class RecordCommandTests(MilenaFixture milena) : CommandTest(milen
     }
 
     [Fact]
-    public async Task Aborted_and_open_transactions_are_left_out_on_request()
+    public async Task A_read_that_ends_at_an_open_transaction_says_what_it_lacks()
     {
         var topic = NewName("committed");
         await Client.Admin.CreateTopicAsync(topic, partitions: 1);
@@ -47,13 +47,25 @@ public sealed class RecordCommandTests(MilenaFixture milena) : CommandTest(milen
 
         await using var transaction = await producer.BeginTransactionAsync();
         await producer.SendAsync(topic, key: null, "open"u8.ToArray());
+        await Client.SendAsync(topic, "key", "behind");
 
-        Assert.Equal("plain\naborted\nopen\n", await ConsumeAsync("--from", "earliest"));
-        Assert.Equal("plain\n", await ConsumeAsync("--from", "earliest", "--read-committed"));
-        Assert.Equal("plain\n", await ConsumeAsync("--last", "1", "--read-committed"));
+        var runs = await Task.WhenAll(
+            ConsumeAsync("--from", "earliest"),
+            ConsumeAsync("--last", "1"),
+            ConsumeAsync("--from", "earliest", "--read-committed"));
+        Assert.Equal([ExitCodes.Failure, ExitCodes.Failure, ExitCodes.Success], runs.Select(run => run.ExitCode));
+        Assert.All(runs, run => Assert.Equal("plain\n", run.Output));
+        Assert.All(runs, run => Assert.Contains("offsets 3 to 4 of partition 0", run.Errors, StringComparison.Ordinal));
+        Assert.Equal(
+            "plain\naborted\nopen\nbehind\n",
+            (await ConsumeAsync("--from", "earliest", "--read-uncommitted")).Succeeded());
+        Assert.Equal("plain\n", (await ConsumeAsync("--from", "earliest", "--where", "offset < 2")).Succeeded());
 
-        async Task<string> ConsumeAsync(params string[] options) =>
-            (await RunAsync(["consume", topic, "--values-only", .. options])).Succeeded();
+        var following = ConsumeAsync("--from", "earliest", "--follow", "--max", "3");
+        await transaction.CommitAsync();
+        Assert.Equal("plain\nopen\nbehind\n", (await following).Succeeded());
+
+        Task<Run> ConsumeAsync(params string[] options) => RunAsync(["consume", topic, "--values-only", .. options]);
     }
 
     [Fact]

@@ -133,39 +133,21 @@ public sealed class RecordSearchTests(MilenaFixture milena) : IClassFixture<Mile
     {
         await FillAsync(topic, partitions: 4, count: 400);
         var page = await Reader.SearchAsync(Where(topic, condition) with { Start = RecordStart.Oldest });
-        Assert.Equal(
-            (found, read, SearchGuess.None), (string.Join(' ', Values(page)), page.Progress.Records, page.Guess));
+        Assert.Equal((found, read), (string.Join(' ', Values(page)), page.Progress.Records));
     }
 
     [Fact]
-    public async Task A_key_search_tries_the_default_partitions_first_and_reports_the_guess()
+    public async Task A_read_that_makes_no_progress_fails_and_names_the_partition()
     {
-        await FillAsync("keys", partitions: 8, count: 80);
-        var usual = (await Client.SendAsync("keys", "ada", "{\"n\":100}")).Partition;
-        var other = Enumerable.Range(0, 8)
-            .First(number => number != usual && number != Partitioners.Consistent("keys", "ada"u8, true, 8));
-        await Client.SendAsync("keys", "ada", "{\"n\":101}", partition: other);
-
-        var guessed = await Reader.SearchAsync(Where("keys", "key = 'ada'") with { MayGuess = true });
-        Assert.Equal(("100", SearchGuess.Key), (Assert.Single(Values(guessed)), guessed.Guess));
-        Assert.InRange(guessed.Progress.Records, 11, 21);
-        Assert.Equal(2, (await Reader.SearchAsync(Where("keys", "key = 'ada'"))).Records.Count);
-
-        var elsewhere = await Reader.SearchAsync(Where("keys", "key = 'ada' and n = 101") with { MayGuess = true });
-        Assert.Equal(("101", SearchGuess.None), (Assert.Single(Values(elsewhere)), elsewhere.Guess));
-    }
-
-    [Fact]
-    public async Task Stopping_at_the_end_of_a_time_range_is_reported_as_a_guess_because_records_can_be_late()
-    {
-        await FillAsync("late", partitions: 1, count: 100);
-        await Client.SendAsync("late", "key", "{\"n\":100}", timestamp: Noon.AddSeconds(10));
-        var query = Where("late", "timestamp between '2026-05-01 12:00:10' and '2026-05-01 12:00:11'");
-        var guessed = await Reader.SearchAsync(query with { MayGuess = true });
-        Assert.Equal(
-            ("11 10", 2, SearchGuess.Time),
-            (string.Join(' ', Values(guessed)), guessed.Progress.Records, guessed.Guess));
-        Assert.Equal(["100", "11", "10"], Values(await Reader.SearchAsync(query)));
+        await FillAsync("stalled", partitions: 2, count: 2);
+        await using var windows = new WindowReader(Client, "stalled", partitions: 2)
+        {
+            StallTimeout = TimeSpan.FromMilliseconds(100),
+        };
+        var beyondTheEnd = new Dictionary<int, (long From, long To)> { [1] = (1, 2) };
+        var error = await Assert.ThrowsAsync<ClientException>(
+            () => windows.StreamAsync(beyondTheEnd, _ => { }, CancellationToken.None).CountAsync().AsTask());
+        Assert.Contains("stalled-1", error.Message, StringComparison.Ordinal);
     }
 
     [Fact]

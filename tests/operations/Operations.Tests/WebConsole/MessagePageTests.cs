@@ -52,18 +52,24 @@ public sealed class MessagePageTests(ConsoleFixture console)
     }
 
     [SkippableFact]
-    public async Task A_key_search_reads_only_likely_partitions_and_offers_to_search_all()
+    public async Task A_key_search_reads_all_partitions_and_names_what_an_open_transaction_holds_back()
     {
-        await console.Client.Admin.CreateTopicAsync("messages-guessed", partitions: 4);
+        await console.Client.Admin.CreateTopicAsync("messages-keyed", partitions: 4);
         for (var partition = 0; partition < 4; partition++)
         {
-            await console.Client.SendAsync("messages-guessed", "ada", "a value", partition: partition);
+            await console.Client.SendAsync("messages-keyed", "ada", "a value", partition: partition);
         }
 
-        var page = await console.OpenAsync("topics/messages-guessed?where=key%3D'ada'");
-        await Expect(page.GetByText("Only the partitions where producers usually put the key")).ToBeVisibleAsync();
-        await page.GetByRole(AriaRole.Button, new() { Name = "Search everywhere" }).ClickAsync();
+        await using var producer = console.Client.CreateProducer(
+            new() { TransactionalId = "messages-keyed", TransactionTimeout = TimeSpan.FromMinutes(10) });
+        await using var transaction = await producer.BeginTransactionAsync();
+        await producer.SendAsync("messages-keyed", "ada"u8.ToArray(), "an open value"u8.ToArray(), partition: 2);
+
+        var page = await console.OpenAsync("topics/messages-keyed?where=key%3D'ada'");
         await Expect(page.GetByText("Messages shown: 4;")).ToBeVisibleAsync();
+        await Expect(page.GetByText("holds back offsets 1 to 1 of partition 2")).ToBeVisibleAsync();
+        await page.GetByRole(AriaRole.Button, new() { Name = "Show uncommitted messages" }).ClickAsync();
+        await Expect(page.GetByText("Messages shown: 5;")).ToBeVisibleAsync();
     }
 
     [SkippableFact]

@@ -1,25 +1,22 @@
 using System.Numerics;
-using System.Text;
-using Milena.Client;
 
 namespace Milena.Operations.Records.Conditions;
 
 /// <summary>
-/// Derives partition, key, offset and time bounds from the top-level AND terms of a condition, so that a search can
+/// Derives partition, offset and time bounds from the top-level AND terms of a condition, so that a search can
 /// skip records that cannot match.
 /// </summary>
-/// <remarks>The limits may be wider than the condition, because each record that is read is still checked.</remarks>
+/// <remarks>
+/// The limits may be wider than the condition, because each record that is read is still checked. A key or an upper
+/// time bound limits nothing: producers choose partitions, and records can be late.
+/// </remarks>
 internal sealed class ConditionLimits
 {
-    /// <summary>The defaults of the Java client and of librdkafka.</summary>
-    private static readonly Partitioner[] CommonPartitioners = [Partitioners.Murmur2, Partitioners.Consistent];
-
     private static readonly long MaxTimestampMs = DateTimeOffset.MaxValue.ToUnixTimeMilliseconds();
 
     private static readonly ShownRecord BlankRecord = new("", 0, 0, default, null, null, [], 0);
 
     private readonly List<Expression> _partitionConditions = [];
-    private List<byte[]>? _keys;
     private (long From, long To) _offsets = (0, long.MaxValue);
     private (long From, long To) _times = (0, long.MaxValue);
 
@@ -53,23 +50,11 @@ internal sealed class ConditionLimits
     public DateTimeOffset? Since =>
         _times.From > 0 ? DateTimeOffset.FromUnixTimeMilliseconds(Math.Min(_times.From, MaxTimestampMs)) : null;
 
-    /// <summary>The exclusive upper bound for timestamps; null if there is none.</summary>
-    public DateTimeOffset? Before =>
-        _times.To <= MaxTimestampMs ? DateTimeOffset.FromUnixTimeMilliseconds(_times.To) : null;
-
     public bool Allows(int partition)
     {
         using var values = new RecordValues(BlankRecord with { Partition = partition });
         return _partitionConditions.TrueForAll(part => part.Holds(values));
     }
-
-    /// <summary>
-    /// Whether a default partitioner maps one of the searched keys to this partition, given the current partition
-    /// count. True if the condition names no keys.
-    /// </summary>
-    public bool IsLikelyPartition(int partition, int partitions) =>
-        _keys?.Exists(key => CommonPartitioners.Any(choose => choose("", key, hasKey: true, partitions) == partition))
-        ?? true;
 
     /// <summary>
     /// Evaluates a literal, or a relative time such as <c>now() - 60000</c>; returns null for other expressions. A
@@ -109,9 +94,6 @@ internal sealed class ConditionLimits
         {
             case "partition" or "rowpartition":
                 _partitionConditions.Add(part);
-                break;
-            case "key" or "rowkey" when comparison is "=" or "in":
-                _keys = values.ConvertAll(value => Encoding.UTF8.GetBytes(value.Text));
                 break;
             case "offset" or "rowoffset" when values[0].AsNumber() is { } offset:
                 NarrowRange(ref _offsets, comparison, offset);

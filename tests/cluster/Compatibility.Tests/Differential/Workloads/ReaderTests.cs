@@ -118,7 +118,7 @@ public sealed class ReaderTests(WorkloadNode node) : IClassFixture<WorkloadNode>
         {
             var output = await RunCommandAsync(
                 node.Process, "consume", topic.Name, "--from", "earliest", "--output", "json", "--value-format",
-                "text");
+                "text", "--read-uncommitted");
             var records = output.Split('\n', StringSplitOptions.RemoveEmptyEntries)
                 .Select(line => JsonNode.Parse(line)!)
                 .Select(
@@ -188,6 +188,7 @@ public sealed class ReaderTests(WorkloadNode node) : IClassFixture<WorkloadNode>
                 var query = new RecordQuery(topic.Name)
                 {
                     Start = start,
+                    ReadCommitted = false,
                     MaxRecords = 10_000,
                     ValueFormat = PartFormat.Text,
                 };

@@ -36,8 +36,8 @@ public sealed record MessageChoice
     /// <summary>Whether new messages appear as they come.</summary>
     public bool IsLive { get; init; }
 
-    /// <summary>Whether the search also reads partitions and ranges that are unlikely to match.</summary>
-    public bool ReadsAll { get; init; }
+    /// <summary>Whether the messages of aborted and open transactions are shown too.</summary>
+    public bool ReadsUncommitted { get; init; }
 
     /// <summary>
     /// The key to read through the key index, as <see cref="LookupOf"/> writes it; null for a search.
@@ -57,6 +57,7 @@ public sealed record MessageChoice
         || Header is not null
         || Where is not null
         || Partitions is not null
+        || ReadsUncommitted
         || Limit != DefaultLimit
         || KeyFormat != default
             || ValueFormat != default;
@@ -79,7 +80,7 @@ public sealed record MessageChoice
             ["keys"] = FormatUnlessDefault(KeyFormat),
             ["values"] = FormatUnlessDefault(ValueFormat),
             ["live"] = OmitIfFalse(IsLive),
-            ["all"] = OmitIfFalse(ReadsAll),
+            ["uncommitted"] = OmitIfFalse(ReadsUncommitted),
             ["lookup"] = Lookup,
             ["version"] = Version,
         };
@@ -119,6 +120,7 @@ public sealed record MessageChoice
             Time = time,
             Partitions = partitions,
             Filter = new RecordFilter(Key, Value, Header, condition),
+            ReadCommitted = !ReadsUncommitted,
             KeyFormat = KeyFormat,
             ValueFormat = ValueFormat,
             MaxRecords = Math.Clamp(Limit, 1, MaxLimit),
