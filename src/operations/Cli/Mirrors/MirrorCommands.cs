@@ -45,6 +45,8 @@ internal static class MirrorCommands
                     "Name the source and its topics, such as: --from kafka1:9092 --topics 'orders.*,payments'");
             }
 
+            // A group that moved without its offsets would skip its backlog, or repeat all records.
+            settings.TryAdd("groups", "*");
             var mirror = session.Get(name);
             var isDryRun = session.Get(dryRun);
             var topics = await session.Admin.StartMirrorAsync(mirror, settings, isDryRun).ConfigureAwait(false);
@@ -55,12 +57,6 @@ internal static class MirrorCommands
             }
 
             PrintWarnings(session, options.FindWarnings(session, settings));
-            if (!settings.ContainsKey("groups"))
-            {
-                PrintWarnings(
-                    session, ["Without --groups no offsets are copied, so consumers that move lose their place."]);
-            }
-
             session.Output.WriteResult(
                 DescribeStart(mirror, topics, isDryRun), ("mirror", mirror), ("topics", topics), ("dry run", isDryRun));
         }, """
@@ -68,7 +64,7 @@ internal static class MirrorCommands
             Topics that the source gets later are copied if they match. No record is written to the source.
             Certificate files that --source-config names are read by every node, at the same path.
 
-              milena mirror start old --from kafka1:9092 --topics 'orders.*,payments' --groups '*'
+              milena mirror start old --from kafka1:9092 --topics 'orders.*,payments'
             """) { name, dryRun };
         options.All.ToList().ForEach(command.Add);
         return command;
@@ -295,7 +291,7 @@ internal static class MirrorCommands
     private static async Task WarnIfResultsStayAsync(
         Session session, MirrorDescription mirror, IReadOnlyList<string> topics)
     {
-        if (!mirror.Settings.ContainsKey("groups"))
+        if (string.IsNullOrEmpty(mirror.Settings.GetValueOrDefault("groups")))
         {
             return;
         }

@@ -17,7 +17,8 @@ internal sealed partial class MirrorOptions
             "--topics", "PATTERNS",
             "the topics to copy: regular expressions for whole names, with commas in between; '*' for all"),
         ["topics.exclude"] = CreateTextOption("--exclude-topics", "PATTERNS", "topics to leave out"),
-        ["groups"] = CreateTextOption("--groups", "PATTERNS", "the groups whose offsets are copied  (default: none)"),
+        ["groups"] = CreateTextOption(
+            "--groups", "PATTERNS", "the groups whose offsets are copied; '' for none  (default: all)"),
         ["groups.exclude"] = CreateTextOption("--exclude-groups", "PATTERNS", "groups to leave out"),
         ["schemas.url"] = CreateTextOption("--schemas", "URL", "copy the schemas of this registry"),
         ["connect.url"] = CreateTextOption("--connectors", "URL", "copy the connectors of this worker"),

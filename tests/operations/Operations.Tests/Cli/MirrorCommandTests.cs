@@ -35,7 +35,6 @@ public sealed class MirrorCommandTests(MilenaFixture milena) : CommandTest(milen
             milena: No topic of the source is taken by: paymnets
             milena: In 'tmp-*' the * only repeats the character before it. For any characters, write 'tmp-.*'.
             milena: Unknown setting 'other.url'.
-            milena: Without --groups no offsets are copied, so consumers that move lose their place.
 
             """,
             dryRun.Errors);
