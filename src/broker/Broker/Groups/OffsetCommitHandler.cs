@@ -10,9 +10,8 @@ namespace Milena.Broker.Groups;
 /// <summary>Commits offsets. Unknown partitions are rejected without involving the coordinator.</summary>
 /// <remarks>
 /// If a topic was recreated and this broker's metadata is stale, its name resolves to the old topic id, and the offset
-/// would be purged with the old topic. A commit by name from a non-member therefore succeeds only after the ids have
-/// been verified against the controller's latest metadata. Members need no such check: they fetch their offsets first,
-/// which updates the broker's metadata.
+/// would not apply to the new topic. A commit by name therefore succeeds only after the ids have been verified against
+/// the controller's latest metadata.
 /// </remarks>
 public sealed class OffsetCommitHandler(BrokerContext broker, GroupRouting routing)
     : GuardedApiHandler<OffsetCommitRequest>(
@@ -35,8 +34,7 @@ public sealed class OffsetCommitHandler(BrokerContext broker, GroupRouting routi
         // Send the commit before the first await, so that commits reach the coordinator in request order.
         var commit = routing.RequestAsync(context, request.GroupId, forwarded);
         var areTopicIdsCurrent = true;
-        var isFromOutsideGroup = request.GenerationIdOrMemberEpoch < 0;
-        if (context.ApiVersion < TopicIdVersion && isFromOutsideGroup)
+        if (context.ApiVersion < TopicIdVersion)
         {
             areTopicIdsCurrent = await broker.TryCatchUpAsync() && AreTopicIdsCurrent(forwarded);
         }

@@ -41,9 +41,8 @@ public sealed class TxnOffsetCommitHandler(
             return BuildResponse(request, (_, _) => error);
         }
 
-        // For a commit from outside the group, update the metadata first: the topic may have been recreated under the
-        // same name. See OffsetCommitHandler.
-        if (request.GenerationId < 0 && !await broker.TryCatchUpAsync())
+        // Update the metadata first: the topic may have been recreated under the same name. See OffsetCommitHandler.
+        if (!await broker.TryCatchUpAsync())
         {
             return BuildResponse(request, (_, _) => ErrorCode.CoordinatorLoadInProgress);
         }

@@ -40,6 +40,26 @@ public sealed class GroupFailoverTests
     }
 
     [Fact]
+    public async Task A_member_must_repeat_its_commit_while_the_topic_may_have_been_recreated()
+    {
+        await using var cluster = TestCluster.Start();
+        await using var groups = new TestGroups(cluster);
+        await groups.CommitAsync("group", Topic, 0, 7);
+        var request = new OffsetCommitRequest
+        {
+            GroupId = "group",
+            GenerationIdOrMemberEpoch = 1,
+            MemberId = "member",
+            Topics = [new() { Name = Topic, Partitions = [new() { CommittedOffset = 8 }] }],
+        };
+        groups.CanCatchUp = false;
+
+        var response = await groups.SendAsync<OffsetCommitResponse>(ApiKey.OffsetCommit, request, version: 9);
+
+        Assert.Equal(ErrorCode.CoordinatorNotAvailable, response.Topics.Single().Partitions.Single().ErrorCode);
+    }
+
+    [Fact]
     public async Task The_log_is_not_read_on_thread_pool_threads()
     {
         await using var cluster = TestCluster.Start();

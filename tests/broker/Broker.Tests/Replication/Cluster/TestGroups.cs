@@ -31,9 +31,10 @@ internal sealed class TestGroups : IAsyncDisposable
             var coordinators = new CoordinatorDirectory();
             _directories.Add(coordinators);
             var routing = new GroupRouting(node.Context, coordinators);
+            var context = node.Context with { TryCatchUpAsync = () => Task.FromResult(CanCatchUp) };
             _dispatchers[id] = new RequestDispatcher(
             [
-                new OffsetCommitHandler(node.Context, routing),
+                new OffsetCommitHandler(context, routing),
                 new OffsetFetchHandler(node.Context, routing),
                 new OffsetDeleteHandler(node.Context, routing),
                 new DeleteGroupsHandler(routing),
@@ -48,6 +49,17 @@ internal sealed class TestGroups : IAsyncDisposable
                 TimeProvider.System);
             _system.ActorOf(CoordinatorManager.Props(kind, node.Host.Directory, coordinators));
         }
+    }
+
+    /// <summary>Whether the brokers can verify their metadata for a commit.</summary>
+    public bool CanCatchUp { get; set; } = true;
+
+    /// <summary>Sends a request once to the leader of the offsets topic.</summary>
+    public async Task<TResponse> SendAsync<TResponse>(ApiKey key, IRequestMessage request, short version)
+        where TResponse : class, IResponseMessage
+    {
+        var dispatcher = _dispatchers[_cluster.Controller.Find(Offsets).Leader];
+        return (TResponse)(await dispatcher.DispatchAsync(TestNode.CreateRequestContext(key, version), request))!;
     }
 
     /// <summary>Commits an offset, and asserts that the commit succeeds.</summary>
@@ -91,9 +103,7 @@ internal sealed class TestGroups : IAsyncDisposable
         TResponse? response = null;
         await Wait.WhenAsync(NextChange, async () =>
         {
-            var leader = _cluster.Controller.Find(Offsets).Leader;
-            response = (TResponse)(await _dispatchers[leader].DispatchAsync(
-                TestNode.CreateRequestContext(key, version), request))!;
+            response = await SendAsync<TResponse>(key, request, version);
             return errorOf(response) is not (ErrorCode.NotCoordinator or ErrorCode.CoordinatorLoadInProgress
                 or ErrorCode.CoordinatorNotAvailable);
         }, () => $"{errorOf(response!)}", $"{request.GetType().Name} is answered");
