@@ -3,12 +3,16 @@ using Microsoft.Extensions.Logging;
 using Milena.Metadata.Controller;
 using Milena.Model;
 using Milena.Protocol;
+using Milena.Security.Rules;
 
 namespace Milena.Broker;
 
 /// <summary>Creates missing topics that clients ask for, and the internal topics at their first use.</summary>
 public sealed partial class TopicAutoCreation(BrokerContext broker)
 {
+    /// <summary>Far above the usual limits, so that dead letters fit after their source's limit is raised.</summary>
+    private const int MinDeadLetterLimitBytes = 32 << 20;
+
     private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(10);
 
     /// <summary>The last logged error. Repeats are not logged, because clients retry many times a second.</summary>
@@ -93,9 +97,32 @@ public sealed partial class TopicAutoCreation(BrokerContext broker)
             ("cleanup.policy", "delete"),
             ("retention.ms", "-1"),
             ("retention.bytes", "-1")),
+        _ when DefaultDeadLetterTopics.FindSource(name) is { } source => DefineDeadLetterTopic(name, source),
         // -1 selects the broker's defaults.
         _ => new() { Name = name, NumPartitions = -1, ReplicationFactor = -1 },
     };
+
+    /// <summary>The topic keeps its records until a user deletes them, whatever the broker's defaults are.</summary>
+    private CreateTopicsRequest.CreatableTopic DefineDeadLetterTopic(string name, string source)
+    {
+        var sourceMaxBytes = int.Parse(
+            broker.Configs.TopicValue(broker.Image, source, "max.message.bytes")!, CultureInfo.InvariantCulture);
+        var maxBytes = Math.Max(MinDeadLetterLimitBytes, ForwardedSize.AddHeadroom(sourceMaxBytes));
+        return new()
+        {
+            Name = name,
+            NumPartitions = 1,
+            ReplicationFactor = -1,
+            Configs =
+            [
+                new() { Name = "cleanup.policy", Value = "delete" },
+                new() { Name = "retention.ms", Value = "-1" },
+                new() { Name = "retention.bytes", Value = "-1" },
+                new() { Name = "compression.type", Value = "producer" },
+                new() { Name = "max.message.bytes", Value = maxBytes.ToString(CultureInfo.InvariantCulture) },
+            ],
+        };
+    }
 
     /// <param name="sizeSettings">The names of the broker settings for partitions, replicas and segment size.</param>
     private CreateTopicsRequest.CreatableTopic DefineInternalTopic(

@@ -55,7 +55,6 @@ internal static partial class InboxWarnings
     [LoggerMessage(
         Level = LogLevel.Warning,
         Message = "The inbox of the group {Group} may handle aborted records, because the topic {Topic} has "
-            + "transactions. Set ReadCommitted = true in the consumer's options. For a share group, check that "
-            + "share.isolation.level is read_committed")]
+            + "transactions. Set ReadCommitted = true in the consumer's options")]
     private static partial void ReadsUncommitted(ILogger logger, string group, string topic);
 }

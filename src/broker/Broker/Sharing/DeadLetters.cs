@@ -5,11 +5,11 @@ using Microsoft.Extensions.Logging;
 using Milena.Broker.Keys;
 using Milena.Coordinators.Runtime;
 using Milena.Coordinators.Share;
-using Milena.Metadata.Image;
 using Milena.Model;
 using Milena.Protocol;
 using Milena.Replication;
 using Milena.Storage;
+using Header = System.Collections.Generic.KeyValuePair<string, byte[]?>;
 
 namespace Milena.Broker.Sharing;
 
@@ -21,14 +21,11 @@ public readonly record struct DeadLetter(long First, long Last, short Deliveries
 
 /// <summary>Writes the failed records of share groups to their dead-letter topics (KIP-1191).</summary>
 /// <remarks>
-/// A topic must opt in with <see cref="AllowSetting"/>; otherwise a group could write to any topic. Records that cannot
-/// be written remain in the share partition, and raise an alert.
+/// A topic that a group names must opt in with <see cref="AllowSetting"/>; otherwise a group could write to any topic.
+/// Records that cannot be written remain in the share partition, and raise an alert.
 /// </remarks>
 public sealed partial class DeadLetters(BrokerContext broker, BrokerRequests others)
 {
-    public const string TopicSetting = "errors.deadletterqueue.topic.name";
-    public const string CopySetting = "errors.deadletterqueue.copy.record.enable";
-
     /// <summary>The topic setting that allows share groups to write dead letters.</summary>
     public const string AllowSetting = "errors.deadletterqueue.group.enable";
 
@@ -55,64 +52,84 @@ public sealed partial class DeadLetters(BrokerContext broker, BrokerRequests oth
     private static readonly TimeSpan WarningInterval = TimeSpan.FromMinutes(1);
 
     private readonly ILogger _logger = broker.Logs.CreateLogger<DeadLetters>();
+    private readonly TopicAutoCreation _topicCreation = new(broker);
 
     /// <summary>The groups whose last dead letters were not written, with the time of the last warning.</summary>
     private readonly ConcurrentDictionary<string, long> _lastWarningByGroup = new();
 
     /// <param name="Codec">The compression of the batch that holds the record.</param>
-    private sealed record Letter(
-        long Offset, CompressionCodec Codec, byte[]? Key, byte[]? Value, List<KeyValuePair<string, byte[]?>> Headers)
+    /// <param name="Headers">The record's own headers.</param>
+    private sealed record Letter(long Offset, CompressionCodec Codec, byte[]? Key, byte[]? Value, List<Header> Headers)
     {
+        /// <summary>An upper bound for the two lengths in front of a header's name and value.</summary>
+        private const int HeaderFramingBytes = 10;
+
+        /// <summary>The headers that say where and why the record has failed.</summary>
+        public IReadOnlyList<Header> Context { get; init; } = [];
+
         /// <summary>The partition to write to, modulo the topic's partition count.</summary>
         public int Partition { get; init; }
 
         public int MaxBytes =>
-            (Key?.Length ?? 0) + (Value?.Length ?? 0) + Headers.Sum(header => header.Key.Length + header.Value!.Length)
-            + FramingBytes;
-    }
+            (Key?.Length ?? 0) + (Value?.Length ?? 0) + Headers.Concat(Context).Sum(MaxBytesOf) + FramingBytes;
 
-    internal DiscardLog Discards { get; } = new(broker.Logs.CreateLogger<DiscardLog>(), broker.Time);
+        private static int MaxBytesOf(Header header) =>
+            Encoding.UTF8.GetByteCount(header.Key) + (header.Value?.Length ?? 0) + HeaderFramingBytes;
+    }
 
     /// <param name="letters">The dead letters, in order of offset.</param>
     /// <returns>
     /// The offset below which all records are handled. A record is handled if it was written, if it is no longer in the
-    /// log, or if the group no longer has a dead-letter topic.
+    /// log, or if the group has no dead-letter topic.
     /// </returns>
     internal async Task<long> WriteAsync(SharePartitionId id, Replica source, IReadOnlyList<DeadLetter> letters)
     {
-        var writtenEndOffset = letters[0].First;
-        var endOffset = letters[^1].Last + 1;
-        var groupConfig = broker.Image.ConfigOf(new ConfigResource(ConfigResourceType.Group, id.Group));
-        if (groupConfig.GetValueOrDefault(TopicSetting) is not { Length: > 0 } topicName)
+        var hasAcls = broker.ReportAccess is not null;
+        var targets = DeadLetterTarget.ListFor(broker.Image, id.Group, source.TopicPartition.Topic, hasAcls);
+        foreach (var target in targets)
         {
-            foreach (var letter in letters)
+            var (writtenEndOffset, problem) = await WriteToTargetAsync(target, id, source, letters);
+            if (problem is not null)
             {
-                Discards.ReportRecords(id.Group, source.TopicPartition, letter);
+                ReportFailure(id, source, letters, writtenEndOffset, target.Topic, problem);
+                return target == targets[^1] ? writtenEndOffset : letters[0].First;
             }
-
-            return endOffset;
         }
 
-        var problem = ValidateTopic(topicName);
+        foreach (var letter in letters)
+        {
+            broker.DeadLetterFailures.ClearRange(id, letter.First, letter.Last);
+        }
+
+        _lastWarningByGroup.TryRemove(id.Group, out _);
+        return letters[^1].Last + 1;
+    }
+
+    private async Task<(long WrittenEndOffset, string? Problem)> WriteToTargetAsync(
+        DeadLetterTarget target, SharePartitionId id, Replica source, IReadOnlyList<DeadLetter> letters)
+    {
+        var topicName = target.Topic;
+        var writtenEndOffset = letters[0].First;
+        var problem = target.IsDefault ? await CreateMissingTopicAsync(topicName) : ValidateTopic(topicName);
+        if (problem is not null)
+        {
+            return (writtenEndOffset, problem);
+        }
+
         try
         {
-            if (problem is null)
+            var placement = new KeyPlacement(broker.Image, new TopicPartition(topicName, 0));
+            var placed = ReadLetters(id, source, letters, target.CopiesRecords).Select(
+                letter => letter with { Partition = placement.FindRequiredPartition(letter.Key) ?? id.Partition });
+            foreach (var batch in SplitIntoBatches(GetMaxMessageBytes(topicName), placed))
             {
-                var copiesRecords = groupConfig.GetValueOrDefault(CopySetting) == "true";
-                var maxBytes = GetMaxMessageBytes(topicName);
-                var placement = new KeyPlacement(broker.Image, new TopicPartition(topicName, 0));
-                var placed = ReadLetters(id, source, letters, copiesRecords).Select(
-                    letter => letter with { Partition = placement.FindRequiredPartition(letter.Key) ?? id.Partition });
-                foreach (var batch in SplitIntoBatches(maxBytes, placed))
+                problem = await SendBatchAsync(topicName, batch[0].Partition, BuildFittingBatch(topicName, batch));
+                if (problem is not null)
                 {
-                    problem = await SendBatchAsync(topicName, batch[0].Partition, BuildFittingBatch(topicName, batch));
-                    if (problem is not null)
-                    {
-                        break;
-                    }
-
-                    writtenEndOffset = batch[^1].Offset + 1;
+                    break;
                 }
+
+                writtenEndOffset = batch[^1].Offset + 1;
             }
         }
         catch (Exception e) when (e is LogIOException or InvalidDataException)
@@ -120,17 +137,17 @@ public sealed partial class DeadLetters(BrokerContext broker, BrokerRequests oth
             problem = e.Message;
         }
 
-        if (problem is null)
-        {
-            foreach (var letter in letters)
-            {
-                broker.DeadLetterFailures.ClearRange(id, letter.First, letter.Last);
-            }
+        return (writtenEndOffset, problem);
+    }
 
-            _lastWarningByGroup.TryRemove(id.Group, out _);
-            return endOffset;
-        }
-
+    private void ReportFailure(
+        SharePartitionId id,
+        Replica source,
+        IReadOnlyList<DeadLetter> letters,
+        long writtenEndOffset,
+        string topicName,
+        string problem)
+    {
         var unwritten = letters.FirstOrDefault(letter => letter.Last >= writtenEndOffset);
         var offset = Math.Max(unwritten.First, writtenEndOffset);
         broker.DeadLetterFailures.ReportFailure(id, new(id.Group, source.TopicPartition, offset, topicName, problem));
@@ -140,8 +157,24 @@ public sealed partial class DeadLetters(BrokerContext broker, BrokerRequests oth
             _lastWarningByGroup[id.Group] = broker.Replicas.Time.GetTimestamp();
             NotWritten(_logger, id.Group, source.TopicPartition, writtenEndOffset, topicName, problem);
         }
+    }
 
-        return writtenEndOffset;
+    /// <summary>Creates a default dead-letter topic, also where clients may not create topics.</summary>
+    /// <returns>An error message, or null if the topic exists.</returns>
+    private async Task<string?> CreateMissingTopicAsync(string topicName)
+    {
+        if (broker.Image.FindTopic(topicName) is not null)
+        {
+            return null;
+        }
+
+        var error = (await _topicCreation.CreateAsync([topicName]))[topicName];
+        if (error == ErrorCode.None)
+        {
+            return null;
+        }
+
+        return $"the topic cannot be created ({error}); create it, or set the group's {DeadLetterTarget.TopicSetting}";
     }
 
     private string? ValidateTopic(string topicName)
@@ -207,10 +240,10 @@ public sealed partial class DeadLetters(BrokerContext broker, BrokerRequests oth
 
         var maxBytes = GetMaxMessageBytes(topicName);
         var candidates =
-            from context in ForwardedSize.ShrinkContext(letter.Headers)
-            where context.Count > 0 || letter.Key is not null || letter.Value is not null
+            from context in ForwardedSize.ShrinkContext(letter.Context)
+            where context.Count > 0 || letter.Key is not null || letter.Value is not null || letter.Headers.Count > 0
             from codec in ListCodecs(topicName, letter)
-            select BuildBatch([letter with { Headers = [.. context] }], codec);
+            select BuildBatch([letter with { Context = context }], codec);
         return candidates.FirstOrDefault(bytes => bytes.Length <= maxBytes) ?? BuildBatch(batch, letter.Codec);
     }
 
@@ -229,7 +262,7 @@ public sealed partial class DeadLetters(BrokerContext broker, BrokerRequests oth
         var now = broker.Replicas.RecordTime.GetUtcNow().ToUnixTimeMilliseconds();
         foreach (var letter in batch)
         {
-            builder.Add(now, letter.Key, letter.Value, letter.Headers);
+            builder.Add(now, letter.Key, letter.Value, [.. letter.Headers, .. letter.Context]);
         }
 
         return builder.Build();
@@ -239,22 +272,16 @@ public sealed partial class DeadLetters(BrokerContext broker, BrokerRequests oth
         SharePartitionId id, Replica source, IReadOnlyList<DeadLetter> letters, bool copiesRecords) =>
         from letter in letters
         from record in ReadRecords(source, letter, copiesRecords)
-        select new Letter(
-            record.Offset,
-            record.Codec,
-            record.Key,
-            record.Value,
-            CreateHeaders(id, source.TopicPartition, record.Offset, letter));
+        select record with { Context = CreateContext(id, source.TopicPartition, record.Offset, letter) };
 
     /// <summary>
     /// Reads the records of a range that still exist after compaction and retention. Records of a damaged batch have
     /// neither key nor value.
     /// </summary>
     /// <exception cref="InvalidDataException">The log cannot be read at the moment.</exception>
-    private static List<(long Offset, CompressionCodec Codec, byte[]? Key, byte[]? Value)> ReadRecords(
-        Replica source, DeadLetter letter, bool copiesRecords)
+    private static List<Letter> ReadRecords(Replica source, DeadLetter letter, bool copiesRecords)
     {
-        var records = new List<(long, CompressionCodec, byte[]?, byte[]?)>();
+        var records = new List<Letter>();
         var nextOffset = letter.First;
         while (nextOffset <= letter.Last)
         {
@@ -295,7 +322,7 @@ public sealed partial class DeadLetters(BrokerContext broker, BrokerRequests oth
 
             var key = copiesRecords && record.HasKey ? record.Key.ToArray() : null;
             var value = copiesRecords && record.HasValue ? record.Value.ToArray() : null;
-            records.Add((offset, header.Codec, key, value));
+            records.Add(new(offset, header.Codec, key, value, copiesRecords ? CopyHeaders(record) : []));
             nextOffset = offset + 1;
         }
 
@@ -303,9 +330,21 @@ public sealed partial class DeadLetters(BrokerContext broker, BrokerRequests oth
         {
             for (var offset = nextOffset; offset <= lastOffset; offset++)
             {
-                records.Add((offset, CompressionCodec.None, null, null));
+                records.Add(new(offset, CompressionCodec.None, Key: null, Value: null, Headers: []));
             }
         }
+    }
+
+    private static List<Header> CopyHeaders(in RecordView record)
+    {
+        var headers = new List<Header>(record.HeaderCount);
+        var reader = record.Headers;
+        while (reader.TryRead(out var name, out var hasValue, out var value))
+        {
+            headers.Add(new(Encoding.UTF8.GetString(name), hasValue ? value.ToArray() : null));
+        }
+
+        return headers;
     }
 
     /// <returns>The batches from the first that still exists at or after an offset; null at the log's end.</returns>
@@ -340,7 +379,7 @@ public sealed partial class DeadLetters(BrokerContext broker, BrokerRequests oth
         }
     }
 
-    private static List<KeyValuePair<string, byte[]?>> CreateHeaders(
+    private static List<Header> CreateContext(
         SharePartitionId id, TopicPartition source, long offset, DeadLetter letter)
     {
         return
@@ -357,7 +396,7 @@ public sealed partial class DeadLetters(BrokerContext broker, BrokerRequests oth
                     : "The record was delivered as often as the group allows."),
         ];
 
-        static KeyValuePair<string, byte[]?> CreateHeader(string name, string value) =>
+        static Header CreateHeader(string name, string value) =>
             new(HeaderPrefix + name, Encoding.UTF8.GetBytes(value));
     }
 

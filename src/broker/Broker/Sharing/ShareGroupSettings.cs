@@ -24,7 +24,8 @@ public sealed class ShareGroupSettings(StaticSettings broker)
     /// <inheritdoc cref="ReleaseBackoff"/>
     public const string MaxReleaseBackoff = "share.release.backoff.max.ms";
 
-    private const string Latest = "latest";
+    private const string Earliest = "earliest";
+    private const int DefaultReleaseBackoffMs = 1_000;
     private const int DefaultMaxReleaseBackoffMs = 60_000;
 
     public ShareLimits LimitsOf(MetadataImage image, string group)
@@ -50,18 +51,18 @@ public sealed class ShareGroupSettings(StaticSettings broker)
             maxSetting: "group.share.max.record.lock.duration.ms");
         return new ShareLimits(maxRecordLocks, maxDeliveries, lockMs)
         {
-            ReleaseBackoffMs = FindIntSetting(groupConfig, ReleaseBackoff) ?? 0,
+            ReleaseBackoffMs = FindIntSetting(groupConfig, ReleaseBackoff) ?? DefaultReleaseBackoffMs,
             MaxReleaseBackoffMs = FindIntSetting(groupConfig, MaxReleaseBackoff) ?? DefaultMaxReleaseBackoffMs,
-            KeepsDeadLetters = groupConfig.GetValueOrDefault(DeadLetters.TopicSetting) is { Length: > 0 },
+            KeepsDeadLetters = groupConfig.GetValueOrDefault(DeadLetterTarget.TopicSetting) is not "",
             OrdersByKey = groupConfig.GetValueOrDefault(Ordering) == "key",
         };
     }
 
     public static bool SeesOnlyCommitted(MetadataImage image, string group) =>
-        GetGroupConfig(image, group).GetValueOrDefault(IsolationLevel) == "read_committed";
+        GetGroupConfig(image, group).GetValueOrDefault(IsolationLevel) != "read_uncommitted";
 
     public static string OffsetResetOf(MetadataImage image, string group) =>
-        GetGroupConfig(image, group).GetValueOrDefault(OffsetReset) ?? Latest;
+        GetGroupConfig(image, group).GetValueOrDefault(OffsetReset) ?? Earliest;
 
     public static bool MayRenew(MetadataImage image, string group) =>
         GetGroupConfig(image, group).GetValueOrDefault("share.renew.acknowledge.enable") != "false";

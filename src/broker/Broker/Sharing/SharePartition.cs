@@ -119,8 +119,8 @@ public sealed class SharePartition
     /// <summary>The group's limits. An administrator may change them at any time.</summary>
     public ShareLimits Limits { get; set; }
 
-    /// <summary>Called with the records that are given up while the group has no dead-letter topic.</summary>
-    internal Action<DeadLetter>? ReportDiscarded { get; init; }
+    /// <summary>Grows whenever records begin a backoff, which may make <see cref="NextDueMs"/> earlier.</summary>
+    internal long BackoffCount { get; private set; }
 
     /// <summary>All records below this offset are complete.</summary>
     public long StartOffset { get; private set; }
@@ -446,20 +446,24 @@ public sealed class SharePartition
             return ArchiveOrDeadLetter(range, isRejected: false);
         }
 
-        var availableAtMs = Limits.ReleaseBackoffMs == 0 ? 0 : nowMs + Limits.GetBackoffMs(range.Deliveries);
+        if (Limits.ReleaseBackoffMs == 0)
+        {
+            return UnlockWithState(range, DeliveryState.Available);
+        }
+
+        BackoffCount++;
+        var availableAtMs = nowMs + Limits.GetBackoffMs(range.Deliveries);
         return UnlockWithState(range, DeliveryState.Available) with { UntilMs = availableAtMs };
     }
 
     private InFlight ArchiveOrDeadLetter(InFlight range, bool isRejected)
     {
-        var letter = new DeadLetter(range.First, range.Last, range.Deliveries, isRejected);
         if (!Limits.KeepsDeadLetters)
         {
-            ReportDiscarded?.Invoke(letter);
             return UnlockWithState(range, DeliveryState.Archived);
         }
 
-        _deadLetters.Add(letter);
+        _deadLetters.Add(new DeadLetter(range.First, range.Last, range.Deliveries, isRejected));
         return UnlockWithState(range, DeliveryState.Archiving);
     }
 

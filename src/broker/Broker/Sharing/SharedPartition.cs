@@ -34,6 +34,7 @@ internal sealed partial class SharedPartition : IDisposable
     private object? _limitsImage;
     private long? _damagedOffset;
     private long _timerDueMs = long.MaxValue;
+    private long _timedBackoffCount;
 
     public SharedPartition(
         SharePartitionId id,
@@ -356,7 +357,8 @@ internal sealed partial class SharedPartition : IDisposable
         }
 
         // A timer that fires too early sets itself again. Scan the records in flight only if the timer could be late.
-        var mayTimerBeLate = _timerDueMs == long.MaxValue || partition.Limits.ReleaseBackoffMs > 0;
+        var mayTimerBeLate = _timerDueMs == long.MaxValue || partition.BackoffCount != _timedBackoffCount;
+        _timedBackoffCount = partition.BackoffCount;
         if (partition.RangeCount > 0 && mayTimerBeLate)
         {
             SetTimer(partition, NowMs);
@@ -452,11 +454,7 @@ internal sealed partial class SharedPartition : IDisposable
 
             lock (_gate)
             {
-                _partition = new SharePartition(_settings.LimitsOf(_broker.Image, Id.Group), start, batches)
-                {
-                    ReportDiscarded =
-                        records => _deadLetters.Discards.ReportRecords(Id.Group, Replica.TopicPartition, records),
-                };
+                _partition = new SharePartition(_settings.LimitsOf(_broker.Image, Id.Group), start, batches);
             }
 
             Waiters.Wake();

@@ -27,7 +27,11 @@ public sealed record AccessPolicy(IReadOnlyList<string> SuperUsers, bool AllowWi
 
     /// <summary>The authorizer of a broker with these settings.</summary>
     /// <param name="rules">Returns the current rules: the same object until they change.</param>
-    public IAuthorizer AuthorizerOf(Func<IEnumerable<KeyValuePair<Guid, AccessRule>>> rules)
+    public IAuthorizer AuthorizerOf(Func<IEnumerable<KeyValuePair<Guid, AccessRule>>> rules) =>
+        new DeadLetterAuthorizer(CreateResourceAuthorizer(rules));
+
+    /// <summary>Decides for one resource by itself, without the source of a dead-letter topic.</summary>
+    private ServiceAuthorizer CreateResourceAuthorizer(Func<IEnumerable<KeyValuePair<Guid, AccessRule>>> rules)
     {
         IAuthorizer authorizer = new RuleAuthorizer(rules, SuperUsers, AllowWithoutRule, Directory);
         if (Protected is { } topics)
@@ -44,7 +48,7 @@ public sealed record AccessPolicy(IReadOnlyList<string> SuperUsers, bool AllowWi
 
     /// <summary>
     /// Makes the same decision as a broker, and gives the reason. For diagnostics only: it is too slow for request
-    /// paths.
+    /// paths. The right to the source of a dead-letter topic is a question of its own.
     /// </summary>
     /// <param name="rules">At least all rules that are in force for the resource and for the cluster.</param>
     public AccessDecision Explain(
@@ -53,7 +57,8 @@ public sealed record AccessPolicy(IReadOnlyList<string> SuperUsers, bool AllowWi
         KeyValuePair<Guid, AccessRule>[] keyedRules = [.. rules.Select(rule => KeyValuePair.Create(Guid.Empty, rule))];
         // The decision comes from the broker's real authorizer, so it always matches the broker. The remaining code
         // only determines the reason.
-        var isAllowed = AuthorizerOf(() => keyedRules).IsAllowed(client.Principal, client.Host, operation, resource);
+        var isAllowed = CreateResourceAuthorizer(() => keyedRules)
+            .IsAllowed(client.Principal, client.Host, operation, resource);
         var isAllowedByRules = new RuleAuthorizer(() => keyedRules, superUsers: [], AllowWithoutRule, Directory)
             .IsAllowed(client.Principal, client.Host, operation, resource);
         var permission = isAllowed ? RulePermission.Allow : RulePermission.Deny;

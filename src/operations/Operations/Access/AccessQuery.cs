@@ -1,4 +1,5 @@
 using Milena.Client;
+using Milena.Security.Rules;
 
 namespace Milena.Operations.Access;
 
@@ -20,15 +21,19 @@ public sealed record AccessQuery(string User, bool Produces, string Topic)
     /// <summary>Where the produced records are delivered; null unless they go to a schedule topic.</summary>
     internal string? ScheduleTarget { get; init; }
 
+    /// <summary>The topic whose dead letters are consumed; null unless this is a default dead-letter topic.</summary>
+    internal string? DeadLetterSource => Produces ? null : DefaultDeadLetterTopics.FindSource(Topic);
+
     /// <summary>
     /// The rights that the client needs, each as the rule that would grant it. It also needs Describe on each of these
-    /// resources, except on the <see cref="ScheduleTarget"/>.
+    /// resources, except on the <see cref="ScheduleTarget"/> and the <see cref="DeadLetterSource"/>.
     /// </summary>
     internal IEnumerable<AclRule> Needs =>
         new (AclResourceType Type, string? Name, AclOperation Operation)[]
         {
             (AclResourceType.Topic, Topic, Produces ? AclOperation.Write : AclOperation.Read),
             (AclResourceType.Topic, ScheduleTarget, AclOperation.Write),
+            (AclResourceType.Topic, DeadLetterSource, AclOperation.Read),
             (AclResourceType.Group, Group, AclOperation.Read),
             (AclResourceType.TransactionalId, TransactionalId, AclOperation.Write),
         }
@@ -40,8 +45,8 @@ public sealed record AccessQuery(string User, bool Produces, string Topic)
 
     private AclRule[] AddDescribe(AclRule need)
     {
-        var isOnTarget = need.ResourceType == AclResourceType.Topic && need.ResourceName == ScheduleTarget;
-        return isOnTarget ? [need] : [need, need with { Operation = AclOperation.Describe }];
+        var isOnOtherTopic = need.ResourceType == AclResourceType.Topic && need.ResourceName != Topic;
+        return isOnOtherTopic ? [need] : [need, need with { Operation = AclOperation.Describe }];
     }
 }
 

@@ -22,11 +22,8 @@ public sealed class ShareConsumerPlanTests(ITestOutputHelper output)
     [MemberData(nameof(Plan.Seeds), MemberType = typeof(Plan))]
     public async Task An_ordered_group_keeps_the_order_of_each_key(int seed)
     {
-        var ledger = await RunAsync(
-            Plan.Generate(seed, Hazards.All),
-            run => run.ExecuteAsync(ConsumeAsync),
-            OrderByKey,
-            ConfigChange.Set("share.isolation.level", "read_committed"));
+        var ledger =
+            await RunAsync(Plan.Generate(seed, Hazards.All), run => run.ExecuteAsync(ConsumeAsync), OrderByKey);
 
         ledger.AssertKeyOrder();
         ledger.AssertAbortedJobsUnseen();
@@ -118,7 +115,7 @@ public sealed class ShareConsumerPlanTests(ITestOutputHelper output)
         await using var run = await PlanRun.StartAsync(plan);
         await run.Client.Admin.AlterConfigsAsync(
             ConfigResource.Group(PlanRun.Group),
-            [ConfigChange.Set("share.auto.offset.reset", "earliest"), .. settings]);
+            [ConfigChange.Set("share.release.backoff.ms", "0"), .. settings]);
         var ledger = await execute(run);
         output.WriteLine(ledger.ToString());
         return ledger;

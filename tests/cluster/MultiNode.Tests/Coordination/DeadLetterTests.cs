@@ -11,6 +11,7 @@ public sealed class DeadLetterTests : IAsyncLifetime
 {
     private const string Jobs = "jobs";
     private const string DeadLetterTopic = "dlq.jobs";
+    private const string DefaultTopic = "dlq.share.jobs";
 
     private readonly CancellationTokenSource _timeout = new(Wait.Timeout);
     private readonly InProcessCluster _cluster = new(1);
@@ -27,14 +28,14 @@ public sealed class DeadLetterTests : IAsyncLifetime
             more:
             [
                 "--set", "offsets.topic.num.partitions=1", "--set", "share.coordinator.state.topic.num.partitions=1",
+                "--set", "auto.create.topics.enable=false",
             ]);
         _client = node.CreateClient();
         _cluster.CreateTopic(1, Jobs, 1);
         _cluster.CreateTopic(1, DeadLetterTopic, 1);
         await SetAsync(ConfigResource.Topic(DeadLetterTopic), "errors.deadletterqueue.group.enable", "true");
-        await SetAsync(ConfigResource.Group(Jobs), "share.auto.offset.reset", "earliest");
         await SetAsync(ConfigResource.Group(Jobs), "errors.deadletterqueue.topic.name", DeadLetterTopic);
-        await SetAsync(ConfigResource.Group(Jobs), "errors.deadletterqueue.copy.record.enable", "true");
+        await SetAsync(ConfigResource.Group(Jobs), "share.release.backoff.ms", "0");
     }
 
     public async Task DisposeAsync()
@@ -186,32 +187,72 @@ public sealed class DeadLetterTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task Without_a_dead_letter_topic_a_discarded_record_is_logged()
+    public async Task By_default_each_job_is_accepted_or_becomes_a_whole_dead_letter()
     {
-        await SetAsync(ConfigResource.Group("plain"), "share.auto.offset.reset", "earliest");
+        const int MaxValueBytes = 1_048_588 - 61 - 100;
+        var random = new Random(1);
+        var bytes = Serdes.For<byte[]>();
+        await using var producer = _client.CreateProducer(
+            new ProducerOptions { Compression = CompressionCodec.None, MaxRequestBytes = 4 << 20 });
+        KeyValuePair<string, byte[]?>[] headers = [new("trace", [1, 2]), new("empty", null)];
+        var values = new List<byte[]>();
+        for (var number = 0; number < 12; number++)
+        {
+            var value = new byte[number % 4 == 0 ? MaxValueBytes : random.Next(1000)];
+            random.NextBytes(value);
+            values.Add(value);
+            await producer.SendAsync(Jobs, [(byte)number], value, bytes, bytes, headers, cancellation: Cancellation);
+        }
 
-        await ExhaustRecordAndLeaveAsync("plain");
+        await using var consumer = _client.CreateShareConsumer<byte[], byte[]>([Jobs], "plain");
+        await foreach (var job in consumer.Take(values.Count).WithCancellation(Cancellation))
+        {
+            consumer.Acknowledge(job, job.Offset % 2 == 0 ? Acknowledgement.Reject : Acknowledgement.Accept);
+            await consumer.CommitAsync(Cancellation);
+        }
 
-        Assert.Single(
-            _logs.Messages,
-            message => message.Contains("discards the offsets 0 to 0 of jobs-0", StringComparison.Ordinal));
+        await using var reader = _client.CreateConsumer<byte[], byte[]>([DefaultTopic], group: null);
+        var letters = await reader.Take(values.Count / 2).ToListAsync(Cancellation);
+        Assert.Equal([0, 2, 4, 6, 8, 10], letters.Select(letter => (int)letter.Key![0]).Order());
+        Assert.All(letters, letter =>
+        {
+            Assert.True(values[letter.Key![0]].AsSpan().SequenceEqual(letter.Value));
+            Assert.Equivalent(headers, letter.Headers.Take(headers.Length), strict: true);
+            Assert.Contains(letter.Headers, header => header.Key == "__dlq.errors.offset");
+        });
+        Assert.Equal("-1", _cluster.SettingOf(1, DefaultTopic, "retention.ms"));
+    }
+
+    [Fact]
+    public async Task A_dead_letter_that_fails_again_stays_where_it_is()
+    {
+        await _client.SendAsync(Jobs, "key", "bad", cancellation: Cancellation);
+        foreach (var topic in (string[])[Jobs, DefaultTopic])
+        {
+            await using var consumer = _client.CreateShareConsumer<string, string>([topic], $"plain-{topic}");
+            await RejectAsync(consumer, [await consumer.NextAsync(Cancellation)]);
+        }
+
+        var topics = await _client.Admin.ListTopicsAsync(cancellation: Cancellation);
+        Assert.Single(topics, topic => topic.Name.StartsWith("dlq.share.", StringComparison.Ordinal));
+        Assert.Equal(1, _cluster[1].Replicas.Find(new TopicPartition(DefaultTopic, 0))!.Log.LogEndOffset);
     }
 
     [Fact]
     public async Task A_dead_letter_is_retried_after_the_last_member_has_left()
     {
         await SetAsync(ConfigResource.Group(Jobs), "errors.deadletterqueue.topic.name", "dlq.missing");
-        await ExhaustRecordAndLeaveAsync(Jobs);
+        await ExhaustRecordAndLeaveAsync();
 
         await SetAsync(ConfigResource.Group(Jobs), "errors.deadletterqueue.topic.name", DeadLetterTopic);
 
         Assert.Equal(["bad"], await ReadDeadLettersAsync(1));
     }
 
-    private async Task ExhaustRecordAndLeaveAsync(string group)
+    private async Task ExhaustRecordAndLeaveAsync()
     {
         await _client.SendAsync(Jobs, "key", "bad", cancellation: Cancellation);
-        await using var consumer = _client.CreateShareConsumer<string, string>([Jobs], group);
+        await using var consumer = _client.CreateShareConsumer<string, string>([Jobs], Jobs);
         await foreach (var record in consumer.Take(5).WithCancellation(Cancellation))
         {
             consumer.Acknowledge(record, Acknowledgement.Release);

@@ -32,8 +32,7 @@ public sealed class ShareConsumer<TKey, TValue> : IAsyncEnumerable<ConsumedRecor
     {
         _reader = new ShareReader(cluster, group, options);
         _options = options;
-        // The isolation level is a setting of the group, which its members do not learn.
-        _decoder = new FetchedRecordReader<TKey, TValue>(keys, values) { ReadsUncommitted = true };
+        _decoder = new FetchedRecordReader<TKey, TValue>(keys, values);
         _decodeRecord = DecodeIfAcquired;
     }
 

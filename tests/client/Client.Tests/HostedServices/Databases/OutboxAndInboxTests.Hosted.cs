@@ -69,7 +69,6 @@ public abstract partial class OutboxAndInboxTests
         }
 
         var shareGroup = $"{Name}-shared";
-        await Observer.Admin.AlterConfigAsync(ConfigResource.Group(shareGroup), "share.auto.offset.reset", "earliest");
         await using var worker = Observer.CreateShareConsumer<string, string>([Name], shareGroup);
         foreach (var record in await worker.Take(3).ToListAsync(Deadline))
         {
@@ -77,7 +76,7 @@ public abstract partial class OutboxAndInboxTests
             warningCounts.Add(logs.Messages.Count(text => text.Contains("aborted", StringComparison.Ordinal)));
         }
 
-        Assert.Equal([0, 0, 0, 0, 1, 1, 1, 2, 2], warningCounts);
+        Assert.Equal([0, 0, 0, 0, 1, 1, 1, 1, 1], warningCounts);
     }
 
     [SkippableTheory]
