@@ -222,6 +222,8 @@ public sealed class ClientConnection(string id, string listenerName, string remo
 
     public string SoftwareVersion { get; set; } = "unknown";
 
+    public OvertakenPartitions Overtaken { get; } = new();
+
     /// <summary>The pauses that quotas have imposed on this connection.</summary>
     public ConnectionThrottle Throttle { get; private init; } = new(TimeProvider.System);
 

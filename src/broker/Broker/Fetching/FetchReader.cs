@@ -1,4 +1,6 @@
+using Milena.Coordinators.Groups.Offsets;
 using Milena.Model;
+using Milena.Network;
 using Milena.Protocol;
 using Milena.Replication;
 using Milena.Storage;
@@ -129,7 +131,27 @@ public sealed class FetchReader(BrokerContext broker)
 
         // Watch before reading anything, so that a change during the read makes the partition ready again.
         limits.Ready?.Watch(state, replica!);
-        return new ReplicaReader(broker, _selector, replica!, state, data, limits, budget, isInSync).Read(isFirstRead);
+        var reader = new ReplicaReader(broker, _selector, replica!, state, data, limits, budget, isInSync);
+        var readError = reader.Read(isFirstRead);
+        if (limits.Follower is null)
+        {
+            TrackOvertaking(limits.Client.Connection, replica!, state.FetchOffset, readError);
+        }
+
+        return readError;
+    }
+
+    private static void TrackOvertaking(ClientConnection connection, Replica replica, long offset, ErrorCode error)
+    {
+        var isOvertaken = error == ErrorCode.OffsetOutOfRange && offset < replica.StartOffset;
+        if (isOvertaken && ClientDefaults.MayResetToEnd(connection.SoftwareName))
+        {
+            connection.Overtaken.Add(replica.TopicPartition);
+        }
+        else
+        {
+            connection.Overtaken.Remove(replica.TopicPartition);
+        }
     }
 
     private ErrorCode FindReadableReplica(FetchPartitionState state, in FetchLimits limits, out Replica? replica)

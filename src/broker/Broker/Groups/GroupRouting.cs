@@ -50,6 +50,14 @@ public sealed class GroupRouting(BrokerContext broker, CoordinatorDirectory coor
         List<CreateTopicsRequest.CreatableTopic> topicsToCreate) =>
         RequestAsync(groupId, CreateCoordinatorRequest(context, request) with { TopicsToCreate = topicsToCreate });
 
+    /// <summary>
+    /// As <see cref="RequestAsync(RequestContext, string, IRequestMessage)"/>, for an OffsetFetch in empty topics.
+    /// </summary>
+    /// <param name="emptyTopics">As in <see cref="CoordinatorRequest.EmptyTopics"/>.</param>
+    public Task<CoordinatorResult> RequestAsync(
+        RequestContext context, string groupId, IRequestMessage request, IReadOnlyDictionary<Guid, long> emptyTopics) =>
+        RequestAsync(groupId, CreateCoordinatorRequest(context, request) with { EmptyTopics = emptyTopics });
+
     public Task<CoordinatorResult> RequestAsync(
         RequestContext context, TopicPartition partition, IRequestMessage request) =>
         coordinators.RequestAsync(partition, CreateCoordinatorRequest(context, request));

@@ -15,14 +15,19 @@ namespace Milena.Broker.Groups;
 /// Topics are compared by id in every version: an offset of a deleted topic does not apply to a new topic with the same
 /// name.
 /// </remarks>
-public sealed class OffsetFetchHandler(BrokerContext broker, GroupRouting routing) : ApiHandler<OffsetFetchRequest>(
-    ApiKey.OffsetFetch,
-    new(1, 10),
-    [new(Operation.Describe, ResourceType.Group), new(Operation.Describe, ResourceType.Topic)])
+/// <param name="emptyTopics">If null, a group is known as a topic's reader only by its own commits.</param>
+public sealed class OffsetFetchHandler(BrokerContext broker, GroupRouting routing, EmptyTopics? emptyTopics = null)
+    : ApiHandler<OffsetFetchRequest>(
+        ApiKey.OffsetFetch,
+        new(1, 10),
+        [new(Operation.Describe, ResourceType.Group), new(Operation.Describe, ResourceType.Topic)])
 {
     private const short TopicIdVersion = 10;
     private const short TopLevelErrorVersion = 2;
     private const long NoOffset = -1;
+
+    /// <summary>How many empty topics one request names, so that their offsets fit a batch.</summary>
+    private const int MaxEmptyTopics = 20;
 
     protected override async ValueTask<IResponseMessage?> HandleAsync(
         RequestContext context, OffsetFetchRequest request)
@@ -81,13 +86,10 @@ public sealed class OffsetFetchHandler(BrokerContext broker, GroupRouting routin
                 group.Topics = DropStaleTopics(image, group.Topics, byId);
                 group.Topics.RemoveAll(topic => !context.WouldAllow(Operation.Describe, Resource.Topic(topic.Name)));
             }
-            else if (!image.Mirrors.IsEmpty)
+            else
             {
-                foreach (var topic in group.Topics)
-                {
-                    unstored.ApplyTo(topic, image.FindTopic(topic.TopicId)?.Name ?? topic.Name, group.GroupId);
-                    AddLeaderEpochs(image, topic);
-                }
+                AddMirroredOffsets(image, group, unstored);
+                await CommitEmptyTopicsAsync(context, image, group);
             }
 
             group.Topics.AddRange(topicErrorsByGroup[group.GroupId]);
@@ -95,6 +97,54 @@ public sealed class OffsetFetchHandler(BrokerContext broker, GroupRouting routin
 
         groups.AddRange(rejected);
         return groups;
+    }
+
+    private static void AddMirroredOffsets(
+        MetadataImage image, OffsetFetchResponse.OffsetFetchResponseGroup group, UnstoredOffsets unstored)
+    {
+        if (image.Mirrors.IsEmpty)
+        {
+            return;
+        }
+
+        foreach (var topic in group.Topics)
+        {
+            unstored.ApplyTo(topic, image.FindTopic(topic.TopicId)?.Name ?? topic.Name, group.GroupId);
+            AddLeaderEpochs(image, topic);
+        }
+    }
+
+    /// <summary>
+    /// Tells the coordinator which of the topics without offsets are empty, so that the group does not skip their first
+    /// records after a pause. A mirrored topic gets its offsets from the source.
+    /// </summary>
+    private async Task CommitEmptyTopicsAsync(
+        RequestContext context, MetadataImage image, OffsetFetchResponse.OffsetFetchResponseGroup group)
+    {
+        if (emptyTopics is null
+            || !ClientDefaults.MayResetToEnd(context.Connection.SoftwareName)
+            || !context.WouldAllow(Operation.Read, Resource.Group(group.GroupId)))
+        {
+            return;
+        }
+
+        var unreadTopics = group.Topics
+            .Where(topic => topic.Partitions.TrueForAll(partition => partition.CommittedOffset == NoOffset))
+            .Select(topic => image.FindTopic(topic.TopicId))
+            .OfType<TopicImage>()
+            .Where(topic => image.Mirrors.Find(topic.Id) is null)
+            .DistinctBy(topic => topic.Id)
+            .ToList();
+        var request = new OffsetFetchRequest { Groups = [new() { GroupId = group.GroupId, Topics = [] }] };
+        foreach (var topics in (await emptyTopics.FindAsync(unreadTopics)).Chunk(MaxEmptyTopics))
+        {
+            var result = await routing.RequestAsync(context, group.GroupId, request, topics.ToDictionary());
+            if (result.Response is null)
+            {
+                group.ErrorCode = ToRetriableError(result.Error);
+                return;
+            }
+        }
     }
 
     /// <summary>
@@ -198,8 +248,7 @@ public sealed class OffsetFetchHandler(BrokerContext broker, GroupRouting routin
     }
 
     /// <summary>
-    /// Drops the offsets of deleted topics whose name now belongs to another topic. If the response uses topic ids, it
-    /// also drops topics that do not exist.
+    /// Drops the offsets of deleted topics. Those without a topic id are dropped only if the response needs the id.
     /// </summary>
     private static List<OffsetFetchResponse.OffsetFetchResponseTopics> DropStaleTopics(
         MetadataImage image, List<OffsetFetchResponse.OffsetFetchResponseTopics> topics, bool byId) =>
@@ -219,7 +268,7 @@ public sealed class OffsetFetchHandler(BrokerContext broker, GroupRouting routin
     {
         if (image.FindTopic(topic.Name) is not { } current)
         {
-            return byId;
+            return byId || topic.TopicId != Guid.Empty;
         }
 
         return topic.TopicId != Guid.Empty && topic.TopicId != current.Id;

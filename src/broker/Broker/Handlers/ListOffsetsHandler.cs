@@ -49,7 +49,7 @@ public sealed class ListOffsetsHandler(BrokerContext broker) : ApiHandler<ListOf
                 else if (!duplicates.Contains((topic.Name, partition.PartitionIndex)))
                 {
                     topicResponse.Partitions.Add(
-                        LookUpPartition(request, topic.Name, partition, context.ApiVersion, tieredLookups));
+                        LookUpForClient(context, request, topic.Name, partition, tieredLookups));
                 }
                 else if (topicResponse.Partitions.TrueForAll(
                     result => result.PartitionIndex != partition.PartitionIndex))
@@ -78,6 +78,26 @@ public sealed class ListOffsetsHandler(BrokerContext broker) : ApiHandler<ListOf
             .Where(occurrences => occurrences.Count() > 1)
             .Select(occurrences => occurrences.Key)
             .ToHashSet();
+
+    /// <summary>Responds to the reset of a consumer that retention has overtaken with the log start.</summary>
+    private ListOffsetsResponse.ListOffsetsPartitionResponse LookUpForClient(
+        RequestContext context, ListOffsetsRequest request, string topic,
+        ListOffsetsRequest.ListOffsetsPartition partition, List<Func<CancellationToken, Task>> tieredLookups)
+    {
+        var topicPartition = new TopicPartition(topic, partition.PartitionIndex);
+        if (partition.Timestamp == Latest && context.Connection.Overtaken.Contains(topicPartition))
+        {
+            partition.Timestamp = Earliest;
+        }
+
+        var response = LookUpPartition(request, topic, partition, context.ApiVersion, tieredLookups);
+        if (response.ErrorCode == ErrorCode.None)
+        {
+            context.Connection.Overtaken.Remove(topicPartition);
+        }
+
+        return response;
+    }
 
     /// <param name="tieredLookups">
     /// Receives the tiered storage lookups that the caller must run to complete the response.

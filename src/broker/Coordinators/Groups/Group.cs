@@ -30,6 +30,9 @@ internal abstract class Group(string id)
     /// </summary>
     public virtual long? EmptySinceMs => null;
 
+    /// <summary>Whether the group has rebalanced more often than for one member that joins and leaves.</summary>
+    public abstract bool HasRejoined { get; }
+
     /// <summary>Whether a client is about to join, so that an empty group must not be removed.</summary>
     public virtual bool IsAwaited => false;
 

@@ -217,17 +217,9 @@ public sealed class GroupCoordinator : ICoordinator
     public void Returned(object call, DateTimeOffset now, CoordinatorEffects effects) =>
         _shareGroups.CompleteStateCall((ShareStateCall)call, CreateStep(now, effects));
 
-    /// <summary>
-    /// Removes the offsets of deleted topics. If there are many, timers continue the work in later steps.
-    /// </summary>
-    /// <returns>How many offsets were removed in this step.</returns>
-    public int TopicsDeleted(
-        IReadOnlyCollection<DeletedTopic> topics, DateTimeOffset now, CoordinatorEffects effects) =>
-        _expiry.PurgeDeletedTopics(topics, CreateStep(now, effects));
-
-    /// <inheritdoc cref="TopicsDeleted(IReadOnlyCollection{DeletedTopic}, DateTimeOffset, CoordinatorEffects)"/>
+    /// <inheritdoc cref="OffsetExpiry.PurgeDeletedTopics"/>
     public int TopicsDeleted(IReadOnlyCollection<string> names, DateTimeOffset now, CoordinatorEffects effects) =>
-        TopicsDeleted([.. names.Select(name => new DeletedTopic(name))], now, effects);
+        _expiry.PurgeDeletedTopics(names, CreateStep(now, effects));
 
     /// <summary>
     /// Called when this node no longer leads the partition. Fails the requests that wait for a rebalance. The instance

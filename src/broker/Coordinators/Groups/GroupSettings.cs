@@ -8,6 +8,8 @@ namespace Milena.Coordinators.Groups;
 /// <summary>The broker settings for groups and their offsets, with Kafka's defaults.</summary>
 public sealed record GroupSettings
 {
+    private const int MaxIdleOffsetsOfCluster = 1_000_000;
+
     public static readonly GroupSettings Default = new();
 
     /// <summary><c>group.min.session.timeout.ms</c></summary>
@@ -35,6 +37,12 @@ public sealed record GroupSettings
     public TimeSpan OffsetsRetentionCheckInterval { get; init; } = TimeSpan.FromMilliseconds(600_000);
 
     /// <summary>
+    /// How many offsets one coordinator keeps beyond <see cref="OffsetsRetention"/>. Each of their groups also counts,
+    /// as <see cref="Offsets.OffsetExpiry.OffsetsPerGroup"/> offsets.
+    /// </summary>
+    public int MaxIdleOffsets { get; init; } = 20_000;
+
+    /// <summary>
     /// The most that one batch of the offsets topic may hold, in bytes: its <c>max.message.bytes</c>. A commit that
     /// would be larger is refused before it changes the state.
     /// </summary>
@@ -58,6 +66,7 @@ public sealed record GroupSettings
         OffsetMetadataMaxBytes = settings.GetInt("offset.metadata.max.bytes"),
         OffsetsRetention = TimeSpan.FromMinutes(settings.GetInt("offsets.retention.minutes")),
         OffsetsRetentionCheckInterval = settings.GetMs("offsets.retention.check.interval.ms"),
+        MaxIdleOffsets = MaxIdleOffsetsOfCluster / settings.GetInt("offsets.topic.num.partitions"),
         MaxBatchBytes = Math.Min(settings.GetInt("message.max.bytes"), settings.GetInt("offsets.topic.segment.bytes")),
         Consumer = ConsumerGroupSettings.From(settings),
         Share = ShareMembershipSettings.From(settings),

@@ -26,6 +26,11 @@ public readonly record struct CoordinatorRequest(
     /// <remarks>Null if the producer epoch distinguishes one transaction from the next.</remarks>
     public long? Entry { get; init; }
 
+    /// <summary>
+    /// For an OffsetFetch: the topics that the sender has found empty, each with its first partition's end offset.
+    /// </summary>
+    public IReadOnlyDictionary<Guid, long>? EmptyTopics { get; init; }
+
     /// <summary>An unused producer id, for a coordinator that issues them; null if none was available.</summary>
     public long? SpareProducerId { get; init; }
 

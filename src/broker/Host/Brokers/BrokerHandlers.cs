@@ -113,7 +113,7 @@ internal static class BrokerHandlers
             new FindCoordinatorHandler(context, groups, transactions, autoCreation, shareStates),
             .. MembershipHandlers.All(groups),
             new OffsetCommitHandler(context, groups),
-            new OffsetFetchHandler(context, groups),
+            new OffsetFetchHandler(context, groups, new EmptyTopics(context, requests)),
             new CopyGroupOffsetsHandler(context, groups),
             new OffsetDeleteHandler(context, groups),
             new ConsumerGroupHeartbeatHandler(groups),

@@ -1,6 +1,5 @@
 using Akka.Actor;
 using Milena.Coordinators.Groups;
-using Milena.Coordinators.Groups.Offsets;
 using Milena.Coordinators.Groups.Sharing;
 using Milena.Coordinators.Runtime;
 using Milena.Coordinators.Share;
@@ -61,7 +60,7 @@ internal sealed class GroupCoordinatorsService(
     {
         if (deleted.Count > 0)
         {
-            var topics = deleted.Select(topic => new DeletedTopic(topic.Name, topic.Id)).ToList();
+            var topics = deleted.Select(topic => topic.Name).ToList();
             var message = new CoordinatorManager.TopicsDeleted(
                 (coordinator, now, effects) => ((GroupCoordinator)coordinator).TopicsDeleted(topics, now, effects));
             manager.Tell(message, ActorRefs.NoSender);

@@ -106,9 +106,10 @@ internal sealed class GroupMember : LoadConsumer
             var all = _settings.Histories.Select(history => new TopicPartition(_settings.Topic, history.Partition));
             foreach (var offset in consumer.Committed(all, ResponseTimeout))
             {
+                // Members commit only after a record. A partition without a commit may get offset 0.
                 Ledger.See(
                     offset.Partition.Value,
-                    offset.Offset.IsSpecial ? null : offset.Offset.Value,
+                    offset.Offset.Value > 0 ? offset.Offset.Value : null,
                     asked,
                     _settings.Clock.Elapsed);
                 Volatile.Write(ref _committed[offset.Partition.Value], offset.Offset.Value);

@@ -25,7 +25,7 @@ internal sealed record Column(string Id, string Title, Func<Trial, Task> RunAsyn
 
     public static Column Partitions { get; } = new("partitions", "Partitions added", TopicEvents.AddPartitionsAsync);
 
-    public static Column Pause { get; } = new("pause", "Long pause", NodeEvents.PauseAsync, Hazards.ExpiredOffsets);
+    public static Column Pause { get; } = new("pause", "Long pause", NodeEvents.PauseAsync);
 
     public static Column Retention { get; } = new("retention", "Overtaken by retention", TopicEvents.OvertakeAsync);
 

@@ -39,12 +39,12 @@ internal static class Matrix
         new(StatefulFeatures.ConsumerGroups, "group", "consumer group", ResultKind.Stored,
             (topic, sites) => new Copier(topic, sites))
         {
-            RepeatsAfter = Hazards.All,
+            RepeatsAfter = Hazards.Uncommitted,
         },
         new(StatefulFeatures.ConsumerGroups, "transactions", "consumer group with transactions", ResultKind.Stored,
             (topic, sites) => new Copier(topic, sites) { IsTransactional = true })
         {
-            RepeatsAfter = Hazards.MirrorLag | Hazards.ExpiredOffsets,
+            RepeatsAfter = Hazards.MirrorLag,
         },
         new(StatefulFeatures.ShareGroups, "share", "share group", ResultKind.External,
             (topic, sites) => new ShareWorker(topic, sites))
@@ -81,7 +81,6 @@ internal static class Matrix
         new(StatefulFeatures.Streams, "streams", "Streams `GroupBy` aggregation, exactly once", ResultKind.Stored,
             (topic, sites) => new StreamsTotals(topic, sites))
         {
-            StopsAt = [Column.Pause],
             MayStopAt = Failovers,
             Remedy = new(
                 "`milena group delete` and `milena topic delete`, which rebuild its state",

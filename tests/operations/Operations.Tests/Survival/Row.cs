@@ -61,9 +61,5 @@ internal enum Hazards
     /// <summary>Affects the orders since the mirror was in sync.</summary>
     MirrorLag = 4,
 
-    /// <summary>Affects all orders.</summary>
-    ExpiredOffsets = 8,
-
     Uncommitted = Crash | LiveBackup | MirrorLag,
-    All = Uncommitted | ExpiredOffsets,
 }

@@ -17,7 +17,7 @@ internal static class SurvivalPage
             - **continues**: every record has its effect once. A query or view may first
               [rebuild itself](../sql/recovery.md).
             - **may repeat**: it continues and skips nothing, but may process records again: those since its last
-              commit, since the backup began, or since the mirror was in sync. After a long pause, it repeats all.
+              commit, since the backup began, or since the mirror was in sync.
             - **stops**: its error, or the event's command, names [what continues it](#after-a-stop).
             - **may stop**: it stops if its state and its offsets were copied up to different points.
             - **refused**: the cluster rejects the change, and the feature continues.

@@ -177,7 +177,7 @@ internal sealed class Trial : IAsyncDisposable
 
     private MilenaSite CreateSite(string name, params string[] settings)
     {
-        string[] expiry = _column.Hazard == Hazards.ExpiredOffsets ? ["offsets.retention.minutes=1"] : [];
+        string[] expiry = _column == Column.Pause ? ["offsets.retention.minutes=1"] : [];
         return new MilenaSite([RegistryModule.Port, ConnectModule.Port, SqlModule.Port])
         {
             Settings = [.. Settings, .. expiry, .. settings],

@@ -56,6 +56,9 @@ internal abstract class EpochGroup<TMember>(string id) : Group(id)
     /// </remarks>
     public override long? EmptySinceMs => Members.Count == 0 ? _emptySinceMs : null;
 
+    /// <remarks>A group begins with epoch 1, and the first join and the leave add one each.</remarks>
+    public override bool HasRejoined => Epoch > 3;
+
     public override bool KnowsSubscriptions => true;
 
     public override bool AllowsOffsetDeletion => true;

@@ -80,6 +80,9 @@ internal sealed class ClassicGroup(string id) : Group(id)
     public override long? EmptySinceMs =>
         ProtocolType is not null && State == GroupState.Empty ? StateTimestampMs : null;
 
+    /// <remarks>The first join and the leave make one generation each.</remarks>
+    public override bool HasRejoined => Generation > 2;
+
     public override bool IsAwaited => PendingJoins.Count > 0;
 
     /// <summary>

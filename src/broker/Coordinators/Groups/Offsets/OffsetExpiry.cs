@@ -3,15 +3,11 @@ using Milena.Model;
 
 namespace Milena.Coordinators.Groups.Offsets;
 
-/// <summary>
-/// A deleted topic. With an id, only the offsets committed for that id are removed; without an id, all offsets under
-/// the name.
-/// </summary>
-public readonly record struct DeletedTopic(string Name, Guid TopicId = default);
-
-/// <summary>
-/// Removes offsets whose retention time has passed (KIP-211), and the offsets of deleted topics.
-/// </summary>
+/// <summary>Removes the offsets that no group can need, and bounds the number of idle offsets.</summary>
+/// <remarks>
+/// An offset is idle once its retention time has passed (KIP-211). Its group may still return, and would then skip
+/// records, so it stays while a topic of its name exists, up to <see cref="GroupSettings.MaxIdleOffsets"/>.
+/// </remarks>
 internal sealed class OffsetExpiry(GroupSettings settings, GroupTable groups)
 {
     /// <summary>
@@ -20,10 +16,18 @@ internal sealed class OffsetExpiry(GroupSettings settings, GroupTable groups)
     /// </summary>
     public const int MaxTombstonesPerStep = 1_000;
 
+    /// <summary>A group takes about as much memory as this many offsets.</summary>
+    public const int OffsetsPerGroup = 10;
+
     private static readonly TimerName ExpiryTimer = new(TimerKinds.Expiry, "");
     private static readonly TimerName PurgeTimer = new(TimerKinds.Purge, "");
 
-    private readonly List<DeletedTopic> _deletedTopics = [];
+    private readonly HashSet<string> _deletedTopics = [];
+
+    private sealed record IdleGroup(Group Group, List<TopicPartition> Partitions, long LastUsedMs)
+    {
+        public int Size => OffsetsPerGroup + Partitions.Count;
+    }
 
     public void Loaded(in Step step) => step.Effects.SetTimer(ExpiryTimer, settings.OffsetsRetentionCheckInterval);
 
@@ -31,32 +35,44 @@ internal sealed class OffsetExpiry(GroupSettings settings, GroupTable groups)
     {
         groups.PendingOffsets.Expire(step.WallTimeMs);
         var budget = MaxTombstonesPerStep;
-        foreach (var group in groups.All.ToArray())
+        var idleGroups = new List<IdleGroup>();
+        foreach (var group in groups.All.Where(group => !groups.PendingOffsets.HasAny(group.Id)).ToArray())
         {
-            ExpireOffsetsAndGroup(group, ref budget, step);
-            if (budget <= 0)
+            if (ExpireOffsets(group, ref budget, step) is { } idleGroup)
             {
-                step.Effects.SetTimer(ExpiryTimer, TimeSpan.Zero);
-                return;
+                idleGroups.Add(idleGroup);
             }
-        }
 
-        step.Effects.SetTimer(ExpiryTimer, settings.OffsetsRetentionCheckInterval);
-    }
-
-    /// <returns>How many offsets were removed in this step.</returns>
-    public int PurgeDeletedTopics(IReadOnlyCollection<DeletedTopic> topics, in Step step)
-    {
-        _deletedTopics.AddRange(topics);
-        var budget = MaxTombstonesPerStep;
-        PurgeTransactionalOffsets(ref budget, step);
-        foreach (var group in groups.All)
-        {
+            RemoveIfUnused(group, ref budget, step);
             if (budget <= 0)
             {
                 break;
             }
+        }
 
+        EvictIdleOffsets(idleGroups, ref budget, step);
+        step.Effects.SetTimer(ExpiryTimer, budget <= 0 ? TimeSpan.Zero : settings.OffsetsRetentionCheckInterval);
+    }
+
+    /// <summary>
+    /// Removes the offsets of deleted topics that have no topic id, because they would apply to a new topic of the same
+    /// name. The others stay: they show that the group reads that name.
+    /// </summary>
+    /// <returns>How many offsets were removed in this step.</returns>
+    public int PurgeDeletedTopics(IReadOnlyCollection<string> topics, in Step step)
+    {
+        _deletedTopics.UnionWith(topics);
+        var budget = MaxTombstonesPerStep;
+        foreach (var (groupId, topic, partition, pending) in groups.PendingOffsets.GetLatestOffsets())
+        {
+            if (budget > 0 && pending.TopicId == Guid.Empty && _deletedTopics.Contains(topic))
+            {
+                DeleteOffset(groupId, topic, partition, ref budget, step);
+            }
+        }
+
+        foreach (var group in groups.All)
+        {
             foreach (var topic in _deletedTopics)
             {
                 PurgeTopicOffsets(group, topic, ref budget, step);
@@ -75,39 +91,18 @@ internal sealed class OffsetExpiry(GroupSettings settings, GroupTable groups)
         return MaxTombstonesPerStep - budget;
     }
 
-    private static bool MatchesTopicId(in DeletedTopic topic, in CommittedOffset committed) =>
-        topic.TopicId == Guid.Empty || committed.TopicId == Guid.Empty || committed.TopicId == topic.TopicId;
-
-    /// <summary>
-    /// Deletes the pending offsets that open transactions have for deleted topics. Otherwise, when such a transaction
-    /// commits, its offsets would apply to a new topic of the same name.
-    /// </summary>
-    private void PurgeTransactionalOffsets(ref int budget, in Step step)
+    private void PurgeTopicOffsets(Group group, string topic, ref int budget, in Step step)
     {
-        foreach (var (groupId, name, partition, pending) in groups.PendingOffsets.GetLatestOffsets())
-        {
-            if (budget > 0 && _deletedTopics.Exists(topic => topic.Name == name && MatchesTopicId(topic, pending)))
-            {
-                DeleteOffset(groupId, name, partition, ref budget, step);
-            }
-        }
-    }
-
-    private void PurgeTopicOffsets(Group group, in DeletedTopic topic, ref int budget, in Step step)
-    {
-        if (!group.Offsets.TryGetTopic(topic.Name, out var partitions))
+        if (budget <= 0 || !group.Offsets.TryGetTopic(topic, out var partitions))
         {
             return;
         }
 
         foreach (var (partition, committed) in partitions.ToArray())
         {
-            // Any offset that is still pending belongs to a new topic with this name, and a tombstone would discard it
-            // too. The old offset can safely stay in that case, because OffsetFetch filters it out by its topic id.
-            var mayStay = committed.TopicId != Guid.Empty && groups.PendingOffsets.Has(group.Id, topic.Name, partition);
-            if (budget > 0 && MatchesTopicId(topic, committed) && !mayStay)
+            if (budget > 0 && committed.TopicId == Guid.Empty)
             {
-                DeleteOffset(group.Id, topic.Name, partition, ref budget, step);
+                DeleteOffset(group.Id, topic, partition, ref budget, step);
             }
         }
     }
@@ -124,27 +119,66 @@ internal sealed class OffsetExpiry(GroupSettings settings, GroupTable groups)
         budget--;
     }
 
-    private void ExpireOffsetsAndGroup(Group group, ref int budget, in Step step)
+    /// <returns>The idle offsets that stay; null if there are none.</returns>
+    private IdleGroup? ExpireOffsets(Group group, ref int budget, in Step step)
     {
-        if (groups.PendingOffsets.HasAny(group.Id))
+        if (!group.KnowsSubscriptions || StatefulFeatures.IsDeletedByOwner(group.Id))
         {
-            return;
+            return null;
         }
 
-        if (group.KnowsSubscriptions && !StatefulFeatures.IsDeletedByOwner(group.Id))
+        var idlePartitions = new List<TopicPartition>();
+        var lastUsedMs = group.EmptySinceMs ?? 0;
+        foreach (var (topic, partitions) in group.Offsets.Topics.ToArray())
         {
-            foreach (var (topic, partitions) in group.Offsets.Topics.ToArray())
+            foreach (var (partition, committed) in partitions.ToArray())
             {
-                foreach (var (partition, committed) in partitions.ToArray())
+                lastUsedMs = Math.Max(lastUsedMs, committed.CommitTimestampMs);
+                if (group.IsSubscribedTo(topic) || !IsPastRetention(group, committed, step.WallTimeMs))
                 {
-                    if (budget > 0 && !group.IsSubscribedTo(topic) && IsExpired(group, committed, step.WallTimeMs))
-                    {
-                        DeleteOffset(group.Id, topic, partition, ref budget, step);
-                    }
+                    continue;
+                }
+
+                var hasOwnRetention = committed.ExpireTimestampMs is not null;
+                if (!hasOwnRetention && step.Cluster.FindTopic(topic) is not null)
+                {
+                    idlePartitions.Add(new TopicPartition(topic, partition));
+                }
+                else if (budget > 0)
+                {
+                    DeleteOffset(group.Id, topic, partition, ref budget, step);
                 }
             }
         }
 
+        return idlePartitions.Count == 0 ? null : new IdleGroup(group, idlePartitions, lastUsedMs);
+    }
+
+    /// <summary>
+    /// Groups that have run only once go first, so that any number of them cannot displace a job that runs seldom.
+    /// </summary>
+    private void EvictIdleOffsets(List<IdleGroup> idleGroups, ref int budget, in Step step)
+    {
+        var excess = idleGroups.Sum(idle => (long)idle.Size) - settings.MaxIdleOffsets;
+        foreach (var idle in idleGroups.OrderBy(idle => idle.Group.HasRejoined).ThenBy(idle => idle.LastUsedMs))
+        {
+            if (excess <= 0 || budget <= 0)
+            {
+                return;
+            }
+
+            foreach (var (topic, partition) in idle.Partitions.Take(budget))
+            {
+                DeleteOffset(idle.Group.Id, topic, partition, ref budget, step);
+            }
+
+            RemoveIfUnused(idle.Group, ref budget, step);
+            excess -= idle.Size;
+        }
+    }
+
+    private void RemoveIfUnused(Group group, ref int budget, in Step step)
+    {
         var isUnused = group.Offsets.IsEmpty && group.State == GroupState.Empty && !group.IsAwaited;
         if (isUnused && budget > 0)
         {
@@ -154,7 +188,7 @@ internal sealed class OffsetExpiry(GroupSettings settings, GroupTable groups)
         }
     }
 
-    private bool IsExpired(Group group, in CommittedOffset committed, long nowMs)
+    private bool IsPastRetention(Group group, in CommittedOffset committed, long nowMs)
     {
         if (committed.ExpireTimestampMs is { } expiry)
         {

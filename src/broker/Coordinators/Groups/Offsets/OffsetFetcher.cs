@@ -11,6 +11,8 @@ namespace Milena.Coordinators.Groups.Offsets;
 /// <remarks>
 /// A response is sent only after all earlier records are committed. If the request sets <c>RequireStable</c>, a
 /// partition with a pending offset in an open transaction gets UNSTABLE_OFFSET_COMMIT, and the client retries.
+/// A group that has an offset under a topic's name reads all of that topic. A partition without a valid offset was
+/// added, was empty, or belongs to a recreated topic. It gets offset 0 if the client might otherwise skip its records.
 /// </remarks>
 internal sealed class OffsetFetcher(GroupTable groups)
 {
@@ -20,6 +22,7 @@ internal sealed class OffsetFetcher(GroupTable groups)
     public void Handle(in CoordinatorRequest envelope, OffsetFetchRequest request, in Step step)
     {
         var response = new OffsetFetchResponse();
+        var mayResetToEnd = ClientDefaults.MayResetToEnd(envelope.ClientSoftwareName);
         foreach (var groupRequest in request.Groups)
         {
             groups.TryGet(groupRequest.GroupId, out var group);
@@ -40,6 +43,11 @@ internal sealed class OffsetFetcher(GroupTable groups)
                 group = null;
             }
 
+            if (group is not null && envelope.EmptyTopics is { } emptyTopics)
+            {
+                CommitEmptyTopics(group, emptyTopics, step);
+            }
+
             var groupResponse = new OffsetFetchResponse.OffsetFetchResponseGroup
             {
                 GroupId = groupRequest.GroupId,
@@ -47,6 +55,11 @@ internal sealed class OffsetFetcher(GroupTable groups)
                     ? FetchAllOffsets(group)
                     : groupRequest.Topics.ConvertAll(topic => FetchTopicOffsets(group, topic)),
             };
+            if (group is not null && groupRequest.Topics is not null && mayResetToEnd)
+            {
+                StartMissingPartitions(group, groupResponse, step);
+            }
+
             if (request.RequireStable && groups.PendingOffsets.HasAny(groupRequest.GroupId))
             {
                 HideUnstableOffsets(groupResponse);
@@ -56,6 +69,54 @@ internal sealed class OffsetFetcher(GroupTable groups)
         }
 
         step.Effects.Reply(envelope.ReplyTo, response);
+    }
+
+    private static void StartMissingPartitions(
+        Group group, OffsetFetchResponse.OffsetFetchResponseGroup groupResponse, in Step step)
+    {
+        foreach (var topic in groupResponse.Topics)
+        {
+            if (step.Cluster.FindTopic(topic.TopicId) is not { } image || !group.Offsets.TryGetTopic(image.Name, out _))
+            {
+                continue;
+            }
+
+            foreach (var partition in topic.Partitions)
+            {
+                var index = partition.PartitionIndex;
+                var hasOffset = OffsetCopyHandler.FindOffset(group, image.Name, image.Id, index) is not null;
+                if (!hasOffset && image.Find(index) is not null)
+                {
+                    partition.CommittedOffset = 0;
+                }
+            }
+        }
+    }
+
+    /// <summary>
+    /// Makes a group known as the reader of topics that have no records yet, for which librdkafka commits nothing. In
+    /// an empty topic, every reset policy chooses the same offset.
+    /// </summary>
+    private void CommitEmptyTopics(Group group, IReadOnlyDictionary<Guid, long> emptyTopics, in Step step)
+    {
+        // A plain commit would discard the pending offset of a transaction.
+        if (group.State == GroupState.Empty || groups.PendingOffsets.HasAny(group.Id))
+        {
+            return;
+        }
+
+        foreach (var (topicId, endOffset) in emptyTopics)
+        {
+            if (step.Cluster.FindTopic(topicId) is { } topic
+                && group.IsSubscribedTo(topic.Name)
+                && !group.Offsets.TryGetTopic(topic.Name, out _))
+            {
+                var committed = new CommittedOffset(
+                    endOffset, NoLeaderEpoch, Metadata: "", step.WallTimeMs, ExpireTimestampMs: null, topicId);
+                group.Offsets.Set(topic.Name, partition: 0, committed);
+                step.Effects.Append(OffsetRecords.OfOffset(group.Id, topic.Name, partition: 0, committed));
+            }
+        }
     }
 
     private void HideUnstableOffsets(OffsetFetchResponse.OffsetFetchResponseGroup groupResponse)
@@ -111,19 +172,13 @@ internal sealed class OffsetFetcher(GroupTable groups)
     private static OffsetFetchResponse.OffsetFetchResponsePartitions FetchOffset(
         Group? group, OffsetFetchRequest.OffsetFetchRequestTopics topic, int partition)
     {
-        if (group is not null
-            && group.Offsets.TryGet(topic.Name, partition, out var committed)
-            && MatchesTopicId(committed, topic.TopicId))
+        if (OffsetCopyHandler.FindOffset(group, topic.Name, topic.TopicId, partition) is { } committed)
         {
             return CreateOffsetResult(partition, committed);
         }
 
         return CreateNoOffsetResult(partition);
     }
-
-    /// <summary>An offset of a deleted topic does not apply to a new topic with the same name.</summary>
-    private static bool MatchesTopicId(in CommittedOffset committed, Guid topicId) =>
-        committed.TopicId == Guid.Empty || topicId == Guid.Empty || committed.TopicId == topicId;
 
     private static OffsetFetchResponse.OffsetFetchResponsePartitions CreateOffsetResult(
         int partition, in CommittedOffset committed) => new()

@@ -16,7 +16,7 @@ public sealed class ConsumerGroupOffsetTests
     };
 
     [Fact]
-    public void Offsets_of_an_idle_topic_expire_only_a_full_retention_period_after_the_last_member_leaves()
+    public void Offsets_of_a_deleted_topic_expire_only_a_full_retention_period_after_the_last_member_leaves()
     {
         var consumer = new SimulatedConsumer(_harness, "group", "m1");
         consumer.Heartbeat();
@@ -32,6 +32,7 @@ public sealed class ConsumerGroupOffsetTests
 
         Assert.Equal(5, Commits.Fetch(_harness, "group", "a", 0));
         consumer.Leave();
+        _harness.Cluster = _harness.Cluster.WithoutTopic("a");
         _harness.Advance(CheckInterval);
         Assert.Equal(5, Commits.Fetch(_harness, "group", "a", 0));
         _harness.Advance(Retention);

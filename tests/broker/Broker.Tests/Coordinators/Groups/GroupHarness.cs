@@ -161,7 +161,7 @@ internal sealed class GroupHarness
         }
     }
 
-    public int DeleteTopics(params DeletedTopic[] topics)
+    public int DeleteTopics(params string[] topics)
     {
         var removed = Live.TopicsDeleted(topics, Now, _effects);
         ApplyEffects();

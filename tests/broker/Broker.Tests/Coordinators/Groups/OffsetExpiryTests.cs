@@ -1,11 +1,13 @@
 using Milena.Coordinators.Groups;
-using Milena.Coordinators.Groups.Offsets;
 using Milena.Model;
 using Milena.Protocol;
 
 namespace Milena.Broker.Tests.Coordinators.Groups;
 
-/// <summary>KIP-211: offsets are kept while their group has members, and for the retention time after that.</summary>
+/// <summary>
+/// KIP-211 for topics that no longer exist: offsets are kept while their group has members, and for the retention time
+/// after that. <see cref="IdleOffsetTests"/> covers existing topics.
+/// </summary>
 public sealed class OffsetExpiryTests
 {
     private static readonly TimeSpan Retention = TimeSpan.FromHours(1);
@@ -125,26 +127,22 @@ public sealed class OffsetExpiryTests
     [Fact]
     public void Deleting_a_topic_keeps_the_offsets_of_a_recreated_topic_with_the_same_name()
     {
-        var former = Guid.NewGuid();
-        var current = Guid.NewGuid();
-        _harness.TopicIds["orders"] = former;
+        _harness.TopicIds["orders"] = Guid.NewGuid();
         Commits.Send(_harness, "one", "orders", 0, 1);
         Commits.Send(_harness, "one", "payments", 0, 1);
-        _harness.TopicIds["orders"] = current;
+        _harness.TopicIds["orders"] = Guid.NewGuid();
         Commits.Send(_harness, "two", "orders", 0, 2);
-        Assert.Equal(1, _harness.DeleteTopics(new DeletedTopic("orders", former)));
+        Assert.Equal(0, _harness.DeleteTopics("orders"));
         Assert.Equal(-1, Commits.Fetch(_harness, "one", "orders", 0));
         Assert.Equal(1, Commits.Fetch(_harness, "one", "payments", 0));
         Assert.Equal(2, Commits.Fetch(_harness, "two", "orders", 0));
-        Assert.Equal(1, _harness.DeleteTopics(new DeletedTopic("orders")));
-        Assert.Equal(-1, Commits.Fetch(_harness, "two", "orders", 0));
     }
 
     [Fact]
-    public void A_deleted_topic_with_many_offsets_is_purged_in_bounded_steps()
+    public void A_deleted_topic_with_many_offsets_without_ids_is_purged_in_bounded_steps()
     {
         CommitMany(2_500);
-        Assert.Equal(1_000, _harness.DeleteTopics(new DeletedTopic("orders")));
+        Assert.Equal(1_000, _harness.DeleteTopics("orders"));
         _harness.Advance(TimeSpan.Zero);
         Assert.Equal("", _harness.Group("simple").Offsets);
     }

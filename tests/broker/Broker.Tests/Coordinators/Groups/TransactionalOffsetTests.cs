@@ -34,7 +34,7 @@ public sealed class TransactionalOffsetTests
     public void Pending_offsets_are_discarded_when_their_topic_is_deleted()
     {
         Assert.Equal(ErrorCode.None, Commit(5, FirstProducer));
-        Assert.Equal(1, _harness.DeleteTopics(new DeletedTopic(Topic)));
+        Assert.Equal(1, _harness.DeleteTopics(Topic));
         _harness.FailOver();
         Assert.Equal(ErrorCode.None, WriteEndMarker(FirstProducer, commit: true));
         Assert.Equal((-1, ErrorCode.None), Fetch(stable: true));
@@ -43,11 +43,11 @@ public sealed class TransactionalOffsetTests
     [Fact]
     public void Pending_offsets_of_a_recreated_topic_survive_the_cleanup_of_the_deleted_topic()
     {
-        var former = _harness.TopicIds[Topic] = Guid.NewGuid();
+        _harness.TopicIds[Topic] = Guid.NewGuid();
         Assert.Equal(ErrorCode.None, Commit(3));
         _harness.TopicIds[Topic] = Guid.NewGuid();
         Assert.Equal(ErrorCode.None, Commit(5, FirstProducer));
-        _harness.DeleteTopics(new DeletedTopic(Topic, former));
+        _harness.DeleteTopics(Topic);
         Assert.Equal(ErrorCode.None, WriteEndMarker(FirstProducer, commit: true));
         Assert.Equal((5, ErrorCode.None), Fetch(stable: true));
     }

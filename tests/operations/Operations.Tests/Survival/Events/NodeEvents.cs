@@ -53,20 +53,20 @@ internal static class NodeEvents
         }
     }
 
-    /// <summary>Stops everything until the offsets of a group that committed even later have expired.</summary>
+    /// <summary>Stops everything until a group that committed even later, in a deleted topic, has expired.</summary>
     public static async Task PauseAsync(Trial trial)
     {
         const string Witness = "witness";
         await trial.OpenAsync();
         await trial.StopAllAsync();
-        trial.AllowRepeats();
         await trial.PlaceAsync("during the pause");
 
         var admin = trial.First.Admin;
         await admin.CreateTopicAsync(Witness, partitions: 1);
         var offsets = new Dictionary<TopicPartition, long> { [new(Witness, 0)] = 0 };
         (await admin.AlterGroupOffsetsAsync(Witness, offsets)).ThrowIfFailed();
-        await Wait.UntilAsync(async () => (await admin.ListGroupOffsetsAsync(Witness)).Count == 0);
+        await admin.DeleteTopicAsync(Witness);
+        await Wait.UntilAsync(async () => (await admin.ListGroupsAsync()).All(group => group.Id != Witness));
         await trial.StartAllAsync();
     }
 
