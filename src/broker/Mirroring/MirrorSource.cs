@@ -25,6 +25,7 @@ internal sealed class MirrorSource : IAsyncDisposable
     private static readonly TimeSpan MinWarningInterval = TimeSpan.FromMinutes(1);
 
     private readonly MirrorImage _mirror;
+    private readonly ReplicaHost _replicas;
     private readonly ILoggerFactory _logs;
     private readonly CancellationTokenSource _stopping = new();
     private readonly ChangeSignal _partitionReturned = new();
@@ -39,6 +40,7 @@ internal sealed class MirrorSource : IAsyncDisposable
     public MirrorSource(MirrorImage mirror, ReplicaHost replicas, ForkCheck forks, ILoggerFactory logs)
     {
         _mirror = mirror;
+        _replicas = replicas;
         _logs = logs;
         Forks = forks;
         Time = replicas.Time;
@@ -118,11 +120,23 @@ internal sealed class MirrorSource : IAsyncDisposable
             Logger, partition.Replica.TopicPartition, name, partition.Replica.Log.LogEndOffset, reason);
     }
 
-    /// <summary>Warns operators about a partition without stopping its mirroring.</summary>
-    public void ReportNotice(MirroredPartition partition, string notice)
+    /// <summary>Reports offsets that the source has deleted before they were copied. Call it before the skip.</summary>
+    /// <param name="to">Exclusive.</param>
+    public Task ReportSkippedAsync(MirroredPartition partition, long from, long to)
     {
-        partition.SetNotice(notice);
-        MirroringEvents.Noticed(Logger, partition.Replica.TopicPartition, _mirror.Name, notice);
+        var replica = partition.Replica;
+        MirroringEvents.Skipped(Logger, replica.TopicPartition, _mirror.Name, from, to - 1);
+        // Streams and SQL delete the records of these topics as soon as they no longer need them.
+        var topic = replica.TopicPartition.Topic;
+        var isPurgedByApplication = StatefulFeatures.FindTopic(topic) is { IsPurgedByOwner: true }
+            || topic.EndsWith("-changelog", StringComparison.Ordinal);
+        if (isPurgedByApplication)
+        {
+            return Task.CompletedTask;
+        }
+
+        var reason = $"the source of the mirror {_mirror.Name} has deleted them before they were copied";
+        return _replicas.LogDirectories.RunAsync(() => _replicas.Repairs.OnSkippedByMirror(replica, from, to, reason));
     }
 
     /// <summary>

@@ -46,8 +46,7 @@ internal sealed class MirroredPartition(
     /// Compaction at the source has removed records in favor of newer ones. The local log has those newer records once
     /// it reaches this end offset.
     /// </param>
-    private sealed record Report(
-        long SourceEnd, long? HeardAt, long? CaughtUpAt, string? Error, string? Notice = null, long CompleteAt = 0)
+    private sealed record Report(long SourceEnd, long? HeardAt, long? CaughtUpAt, string? Error, long CompleteAt = 0)
     {
         /// <summary>The source's end in its first response to this leader.</summary>
         public long? FirstSourceEnd { get; init; }
@@ -122,8 +121,6 @@ internal sealed class MirroredPartition(
     }
 
     public void ReportError(string error) => _report = _report with { Error = error };
-
-    public void SetNotice(string notice) => _report = _report with { Notice = notice };
 
     /// <summary>
     /// Records that the source has compacted records away. Call this before appending the batches with offset gaps, so
@@ -202,7 +199,7 @@ internal sealed class MirroredPartition(
             report.SourceEnd, end, hasOpenTransaction, GetTimeSince(report.HeardAt), caughtUpAgo, report.Error,
             sealedEpoch)
         {
-            Notice = end < report.CompleteAt ? MirrorNotices.Compacted : report.Notice,
+            Notice = end < report.CompleteAt ? MirrorNotices.Compacted : null,
         };
     }
 
@@ -213,8 +210,7 @@ internal sealed class MirroredPartition(
             return new Report(SourceEnd: -1, HeardAt: null, CaughtUpAt: null, Error: null);
         }
 
-        // An operator acknowledges a notice by pausing the mirror.
-        return isFetching ? earlier._report with { Error = null } : earlier._report with { Notice = null };
+        return isFetching ? earlier._report with { Error = null } : earlier._report;
     }
 
     private static (long At, TimeSpan For)? InheritKeySafety(MirroredPartition? earlier, bool isFetching)

@@ -26,6 +26,9 @@ internal static partial class MirroringEvents
         "{Partition}: the source of the mirror {Mirror} has compacted records around offset {Offset}; comparing the keys of both logs")]
     public static partial void ChecksKeys(ILogger logger, TopicPartition partition, string mirror, long offset);
 
-    [LoggerMessage(5, LogLevel.Warning, "{Partition} keeps following the source of the mirror {Mirror}. {Notice}")]
-    public static partial void Noticed(ILogger logger, TopicPartition partition, string mirror, string notice);
+    [LoggerMessage(
+        5,
+        LogLevel.Warning,
+        "{Partition} skips the offsets {First} to {Last}, which the source of the mirror {Mirror} has deleted")]
+    public static partial void Skipped(ILogger logger, TopicPartition partition, string mirror, long first, long last);
 }

@@ -422,23 +422,24 @@ internal sealed class SourceFetcher : IAsyncDisposable
     /// <returns>False if the partition was returned to the <see cref="MirrorSource"/>.</returns>
     private async Task<bool> TryRestartLogAtAsync(MirroredPartition partition, long end, long start)
     {
-        var notice = $"The source has deleted the offsets {end} to {start - 1} before they were copied.";
         if (end > 0 && partition.Replica.Log.Settings.RemoteStorageEnable && HasOpenTransaction(partition))
         {
             // The transaction's records stay, and its marker may be among the deleted offsets.
-            _source.StopFollowing(ReleasePartition(partition), $"{notice} They may have ended an open transaction.");
+            _source.StopFollowing(
+                ReleasePartition(partition),
+                $"The source has deleted the offsets {end} to {start - 1} before they were copied. "
+                + "They may have ended an open transaction.");
             return false;
         }
 
-        var hasBegun = await TrySendToReplicaAsync(
-            partition, reply => new ReplicaActor.BeginMirrored(partition.LeaderEpoch, start, reply) { EndOffset = end })
-            .ConfigureAwait(false);
-        if (hasBegun && end > 0)
+        if (end > 0)
         {
-            _source.ReportNotice(partition, notice);
+            await _source.ReportSkippedAsync(partition, end, start).ConfigureAwait(false);
         }
 
-        return hasBegun;
+        return await TrySendToReplicaAsync(
+            partition, reply => new ReplicaActor.BeginMirrored(partition.LeaderEpoch, start, reply) { EndOffset = end })
+            .ConfigureAwait(false);
     }
 
     private static bool HasOpenTransaction(MirroredPartition partition) =>

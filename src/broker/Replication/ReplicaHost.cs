@@ -74,7 +74,9 @@ public sealed class ReplicaHost : IDisposable
         Compaction = new LogCompaction(directories, metadata, configs, GetSlowestFollowerOffset, time, logger);
         // A lambda, because the property is initialized after the constructor has run.
         var peers = new PeerReplicas(Metadata, Settings, connector, broker => IsNodeReachable(broker), time);
-        Repairs = new ReplicaRepairs(repair ?? RepairSettings.Default, Metadata, Directory, Logs, peers, time, logger);
+        Losses = new LossReporter(Metadata, directories, controller, Directory.Changed, time, logger);
+        Repairs = new ReplicaRepairs(
+            repair ?? RepairSettings.Default, Metadata, Directory, Logs, peers, Losses, time, logger);
         KeyIndexes = new KeyIndexMaintenance(directories.Threads, time, logger);
         Lease = new LeaderLease(Metadata, Contact, Settings.Timeouts, time);
         metadata.Observe(change => Lease.ObserveMetadata(change.Image));
@@ -178,6 +180,8 @@ public sealed class ReplicaHost : IDisposable
 
     internal LostReplicas Lost { get; }
 
+    internal LossReporter Losses { get; }
+
     internal ShortageWarnings ShortageWarnings { get; }
 
     /// <summary>
@@ -235,6 +239,7 @@ public sealed class ReplicaHost : IDisposable
     /// <param name="threads"><inheritdoc cref="LoadedLogs.Load" path="/param[@name='threads']"/></param>
     public void LoadLogs(int threads)
     {
+        Losses.Load();
         Logs.Load(threads);
         foreach (var id in Lost.Find())
         {
@@ -295,6 +300,7 @@ public sealed class ReplicaHost : IDisposable
         Fetchers.Dispose();
         Proposals.Dispose();
         Assignments.Dispose();
+        Losses.Dispose();
         Moves.Stop();
         Repairs.Stop();
     }

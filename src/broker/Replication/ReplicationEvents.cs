@@ -121,6 +121,15 @@ internal static partial class ReplicationEvents
     public static partial void RecordsLost(
         ILogger logger, TopicPartition partition, long first, long last, string reason);
 
+    [LoggerMessage(60, LogLevel.Error, "{Partition}: any records from offset {Offset} on are lost: {Reason}")]
+    public static partial void EndLost(ILogger logger, TopicPartition partition, long offset, string reason);
+
+    [LoggerMessage(61, LogLevel.Warning, "The losses of {Count} replicas are not in the metadata yet: {Reason}")]
+    public static partial void LossesNotRecorded(ILogger logger, int count, string reason);
+
+    [LoggerMessage(62, LogLevel.Warning, "The log directory {Path} cannot keep the report of a loss: {Reason}")]
+    public static partial void LossReportInaccessible(ILogger logger, string path, string reason);
+
     [LoggerMessage(
         25,
         LogLevel.Warning,

@@ -21,6 +21,7 @@ internal static class ReleaseLevels
     public const short Release03 = 3;
     public const short Release04 = 4;
     public const short Release05 = 5;
+    public const short Release06 = 6;
 
     /// <summary>Formats the value of <see cref="BrokersSetting"/>.</summary>
     public static string FormatBrokerLevels(IEnumerable<(int BrokerId, short Level)> brokers) =>

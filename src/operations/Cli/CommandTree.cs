@@ -8,6 +8,7 @@ using Milena.Cli.Configs;
 using Milena.Cli.Diagnostics;
 using Milena.Cli.Groups;
 using Milena.Cli.Logins;
+using Milena.Cli.Losses;
 using Milena.Cli.Mirrors;
 using Milena.Cli.Partitions;
 using Milena.Cli.Records;
@@ -52,6 +53,7 @@ public sealed class CommandTree(IReadOnlyList<ICommand> commands, ICommand? star
         new("log", "show what is in the files of a partition", LogCommand.Create),
         new("group", "see the lag of consumer groups, and reset their offsets", GroupCommands.Create),
         new("transaction", "see what producers write together, and end what hangs", TransactionCommands.Create),
+        new("loss", "list the records that partitions have lost, and acknowledge that", LossCommands.Create),
         new("config", "see and change the settings of topics, brokers and groups", ConfigCommands.Create),
         new("cluster", "add, remove and replace nodes, and see their state", WholeClusterCommands.Create),
         new("login", LoginCommands.LoginSummary, LoginCommands.CreateLogin),

@@ -105,6 +105,8 @@ internal static class BrokerHandlers
             new GetTelemetrySubscriptionsHandler(context, telemetry),
             new PushTelemetryHandler(context, telemetry),
             new UpdateFeaturesHandler(context),
+            new DescribeLossesHandler(context),
+            new AcknowledgeLossesHandler(context),
             new DescribeMirrorsHandler(context),
             new AlterMirrorHandler(context),
             new DescribeQuorumHandler(context, quorum),

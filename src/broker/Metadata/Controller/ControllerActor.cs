@@ -184,7 +184,7 @@ public sealed class ControllerActor : ReceiveActor, IWithTimers
         IReadOnlyList<IMessage> records;
         try
         {
-            records = decide(_latestImage, _context);
+            records = AddImpliedRecords(decide(_latestImage, _context));
         }
         catch (Exception e)
         {
@@ -258,7 +258,8 @@ public sealed class ControllerActor : ReceiveActor, IWithTimers
     {
         try
         {
-            return ReleaseDecisions.AddLevelRecords(_latestImage, DispatchRequest(decide.Request), _context);
+            var decision = DispatchRequest(decide.Request);
+            return decision with { Records = AddImpliedRecords(decision.Records) };
         }
         catch (Exception e)
         {
@@ -266,6 +267,13 @@ public sealed class ControllerActor : ReceiveActor, IWithTimers
             decide.Reply.SetException(new InvalidOperationException(e.Message, e));
             return null;
         }
+    }
+
+    /// <summary>Adds what must be committed together with a decision's records.</summary>
+    private IReadOnlyList<IMessage> AddImpliedRecords(IReadOnlyList<IMessage> records)
+    {
+        var withLosses = LossDecisions.AddElectionLosses(_latestImage, records, _context.Time);
+        return ReleaseDecisions.AddLevelRecords(_latestImage, withLosses, _context);
     }
 
     private Decision DispatchRequest(IRequestMessage request) =>
@@ -299,6 +307,8 @@ public sealed class ControllerActor : ReceiveActor, IWithTimers
             ExpireDelegationTokenRequest expire => TokenDecisions.Expire(_latestImage, expire, _context),
             AlterClientQuotasRequest alter => AlterClientQuotasDecision.Decide(_latestImage, alter),
             AlterMirrorRequest alter => MirrorDecisions.Decide(_latestImage, alter, _context),
+            ReportLossesRequest report => LossDecisions.Report(_latestImage, report),
+            AcknowledgeLossesRequest acknowledge => LossDecisions.Acknowledge(_latestImage, acknowledge),
             _ => throw new ArgumentException($"The controller does not decide on {request.GetType().Name}."),
         };
 

@@ -22,6 +22,7 @@ public sealed class MetadataDelta(MetadataImage image)
     private readonly HashSet<string> _newNames = [];
     private readonly AccessDelta _access = new(image.Access);
     private long _nextProducerId = image.NextProducerId;
+    private LossesImage _losses = image.Losses;
 
     private sealed record TopicInProgress(string Name, List<PartitionRegistration> Partitions);
 
@@ -75,6 +76,12 @@ public sealed class MetadataDelta(MetadataImage image)
             case FeatureLevelRecord feature:
                 _features[feature.Name] = feature.FeatureLevel;
                 break;
+            case LossRecord loss:
+                Replay(loss);
+                break;
+            case RemoveLossRecord removed:
+                _losses = _losses.Remove(removed.LossId);
+                break;
             case NoOpRecord:
                 break;
             default:
@@ -118,6 +125,7 @@ public sealed class MetadataDelta(MetadataImage image)
             offset, epoch, _brokers.ToImmutable(), byName, byId, configs, _features.ToImmutable(), _nextProducerId)
         {
             Access = _access.Apply(),
+            Losses = _losses,
             Mirrors = MirrorRecords.Read(image.Mirrors, _changedConfigs, configs),
         };
     }
@@ -268,6 +276,18 @@ public sealed class MetadataDelta(MetadataImage image)
 
         _changedTopics.Remove(record.TopicId);
         _configs.Remove(ConfigResource.Topic(name));
+        _losses = _losses.RemoveTopic(record.TopicId);
+    }
+
+    private void Replay(LossRecord record)
+    {
+        if (!_changedTopics.ContainsKey(record.TopicId))
+        {
+            // Throws if the topic does not exist.
+            GetExistingTopic(record.TopicId);
+        }
+
+        _losses = _losses.Add(RecordedLoss.Of(record));
     }
 
     private void Replay(ConfigRecord record)

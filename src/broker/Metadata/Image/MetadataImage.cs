@@ -35,6 +35,8 @@ public sealed record MetadataImage(
     /// <summary>The mirrors, parsed from the entries of <see cref="Configs"/> in which they are stored.</summary>
     public MirrorsImage Mirrors { get; init; } = MirrorsImage.Empty;
 
+    internal LossesImage Losses { get; init; } = LossesImage.Empty;
+
     public TopicImage? FindTopic(string name) => TopicsByName.GetValueOrDefault(name);
 
     public TopicImage? FindTopic(Guid id) => TopicsById.GetValueOrDefault(id);

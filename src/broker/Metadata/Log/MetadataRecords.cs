@@ -80,6 +80,8 @@ public static class MetadataRecords
             when RemoveDelegationTokenRecord.TryRead(ref reader, version, out var read) => read,
         ClientQuotaRecord.ApiKey when ClientQuotaRecord.TryRead(ref reader, version, out var read) => read,
         NoOpRecord.ApiKey when NoOpRecord.TryRead(ref reader, version, out var read) => read,
+        LossRecord.ApiKey when LossRecord.TryRead(ref reader, version, out var read) => read,
+        RemoveLossRecord.ApiKey when RemoveLossRecord.TryRead(ref reader, version, out var read) => read,
         _ => null,
     };
 
@@ -106,6 +108,8 @@ public static class MetadataRecords
         RemoveDelegationTokenRecord => (RemoveDelegationTokenRecord.ApiKey, RemoveDelegationTokenRecord.HighestVersion),
         ClientQuotaRecord => (ClientQuotaRecord.ApiKey, ClientQuotaRecord.HighestVersion),
         NoOpRecord => (NoOpRecord.ApiKey, NoOpRecord.HighestVersion),
+        LossRecord => (LossRecord.ApiKey, LossRecord.HighestVersion),
+        RemoveLossRecord => (RemoveLossRecord.ApiKey, RemoveLossRecord.HighestVersion),
         _ => throw new ArgumentException($"{record.GetType().Name} is no metadata record."),
     };
 }

@@ -17,14 +17,15 @@ internal sealed partial class ReleaseDecisions
     private long _checkedOffset = -1;
 
     /// <summary>Raises the level in the append of a first use, so that no earlier broker joins in between.</summary>
-    public static Decision AddLevelRecords(MetadataImage image, Decision decision, ControllerContext context)
+    public static IReadOnlyList<IMessage> AddLevelRecords(
+        MetadataImage image, IReadOnlyList<IMessage> records, ControllerContext context)
     {
-        if (!CanRaiseLevel(image) || !decision.Records.Any(ReleaseUses.MayBeginUse))
+        if (!CanRaiseLevel(image) || !records.Any(ReleaseUses.MayBeginUse))
         {
-            return decision;
+            return records;
         }
 
-        return decision with { Records = [.. decision.Records, .. RaiseLevel(image.With(decision.Records), context)] };
+        return [.. records, .. RaiseLevel(image.With(records), context)];
     }
 
     /// <returns>Why an operator cannot set this level; null if that is possible.</returns>

@@ -13,7 +13,7 @@ namespace Milena.Metadata.Releases;
 public static class ReleaseFeatures
 {
     /// <summary>The level of this program.</summary>
-    public const short Current = ReleaseLevels.Release05;
+    public const short Current = ReleaseLevels.Release06;
 
     /// <summary>The level of a broker of 0.1.0, which registers none of the features below.</summary>
     private const short FirstRelease = 1;
@@ -27,6 +27,7 @@ public static class ReleaseFeatures
         (ReleaseLevels.Release03, MirrorsFeature, 1),
         (ReleaseLevels.Release04, KeyIndexFeature, 1),
         (ReleaseLevels.Release05, ReleaseLevels.Feature, ReleaseLevels.Release05),
+        (ReleaseLevels.Release06, ReleaseLevels.Feature, ReleaseLevels.Release06),
     ];
 
     /// <summary>What a broker of this release registers. A controller of 0.4.0 looks for the first four.</summary>
@@ -84,7 +85,8 @@ public static class ReleaseFeatures
     /// <summary>The records that raise or lower the cluster's level.</summary>
     internal static IEnumerable<IMessage> WriteClusterLevel(MetadataImage image, short level) =>
         from marker in Markers
-        let featureLevel = marker.Level <= level ? marker.FeatureLevel : (short)0
-        where image.Features.GetValueOrDefault(marker.Feature) != featureLevel
-        select new FeatureLevelRecord { Name = marker.Feature, FeatureLevel = featureLevel };
+        group marker.Level <= level ? marker.FeatureLevel : (short)0 by marker.Feature into feature
+        let featureLevel = feature.Max()
+        where image.Features.GetValueOrDefault(feature.Key) != featureLevel
+        select new FeatureLevelRecord { Name = feature.Key, FeatureLevel = featureLevel };
 }

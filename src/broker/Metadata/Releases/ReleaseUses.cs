@@ -19,6 +19,9 @@ internal static class ReleaseUses
     /// <summary>Earlier brokers let clients write to mirrored topics, and confuse the source's producer ids.</summary>
     public const short Mirrors = ReleaseLevels.Release03;
 
+    /// <summary>Earlier brokers stop at a <see cref="LossRecord"/>.</summary>
+    public const short Losses = ReleaseLevels.Release06;
+
     /// <summary>Earlier brokers ignore the ACLs of groups of users, also those that deny.</summary>
     public static short GetAclLevel(string principal) =>
         principal.StartsWith($"{Principal.GroupType}:", StringComparison.Ordinal)
@@ -50,11 +53,14 @@ internal static class ReleaseUses
             return MirrorsImage.IsStoredIn(resource) || GetSettingLevel(resource, config.Name, value) > 0;
         }
 
-        return record is AccessControlEntryRecord acl && GetAclLevel(acl.Principal) > 0;
+        return record is LossRecord || (record is AccessControlEntryRecord acl && GetAclLevel(acl.Principal) > 0);
     }
 
     public static IEnumerable<ReleaseUse> Find(MetadataImage image) =>
-        FindSettings(image).Concat(FindMirrors(image)).Concat(FindAcls(image));
+        FindSettings(image).Concat(FindMirrors(image)).Concat(FindAcls(image)).Concat(FindLosses(image));
+
+    private static IEnumerable<ReleaseUse> FindLosses(MetadataImage image) =>
+        image.Losses.ById.IsEmpty ? [] : [new ReleaseUse(Losses, "the recorded losses")];
 
     private static IEnumerable<ReleaseUse> FindSettings(MetadataImage image)
     {

@@ -6,7 +6,7 @@ namespace Milena.Metadata.Snapshots;
 
 /// <summary>
 /// Converts an image to the metadata records that rebuild it, in Kafka's order: features, brokers, topics, configs,
-/// producer ids, users and ACLs.
+/// producer ids, users and ACLs. The losses come last.
 /// </summary>
 /// <remarks>
 /// The same image gives the same records on every node, so that two snapshots of it are the same bytes.
@@ -55,6 +55,11 @@ public static class ImageRecords
         foreach (var record in AccessRecords.Of(image.Access))
         {
             yield return record;
+        }
+
+        foreach (var loss in image.Losses.All)
+        {
+            yield return loss.ToRecord();
         }
     }
 

@@ -4,8 +4,8 @@ using Milena.Protocol;
 namespace Milena.Replication;
 
 /// <summary>
-/// The controller as replicas use it: leaders request ISR changes, and brokers report the directories of their
-/// replicas.
+/// The controller as replicas use it: leaders request ISR changes, and brokers report the directories and losses
+/// of their replicas.
 /// </summary>
 public interface IPartitionController
 {
@@ -15,6 +15,9 @@ public interface IPartitionController
 
     /// <inheritdoc cref="AlterAsync"/>
     Task<AssignReplicasToDirsResponse> AssignAsync(AssignReplicasToDirsRequest request, TimeSpan timeout);
+
+    /// <inheritdoc cref="AlterAsync"/>
+    Task<ReportLossesResponse> ReportAsync(ReportLossesRequest request, TimeSpan timeout);
 }
 
 /// <summary>The cluster's controller.</summary>
@@ -25,4 +28,7 @@ public sealed class ClusterPartitionController(ControllerClient client) : IParti
 
     public Task<AssignReplicasToDirsResponse> AssignAsync(AssignReplicasToDirsRequest request, TimeSpan timeout) =>
         client.RequestAsync<AssignReplicasToDirsResponse>(request, client.Timeouts.ForResponse(timeout));
+
+    public Task<ReportLossesResponse> ReportAsync(ReportLossesRequest request, TimeSpan timeout) =>
+        client.RequestAsync<ReportLossesResponse>(request, client.Timeouts.ForResponse(timeout));
 }

@@ -277,15 +277,13 @@ internal sealed class RepairAttempt(
             return true;
         }
 
-        if (!await TryChangeLogAsync(
-            log => log.SkipTo(lost.To, takeoverOptions.LeaderEpoch), takeoverOptions.LeaderEpoch)
-            .ConfigureAwait(false))
-        {
-            return false;
-        }
+        return await TryChangeLogAsync(ReportAndSkip, takeoverOptions.LeaderEpoch).ConfigureAwait(false);
 
-        repairs.OnLost(replica, lost with { Reason = lost.Reason + ReplicaRepairs.DescribeOpenTransactions(_log) });
-        return true;
+        void ReportAndSkip(Log log)
+        {
+            repairs.OnLost(replica, lost with { Reason = lost.Reason + ReplicaRepairs.DescribeOpenTransactions(log) });
+            log.SkipTo(lost.To, takeoverOptions.LeaderEpoch);
+        }
     }
 
     /// <summary>Whether a record that none of the responses shows cannot have been committed.</summary>
@@ -438,15 +436,9 @@ internal sealed class RepairAttempt(
             // Operators sometimes delete the oldest segment files to free disk space. Move the log start past them, so
             // that consumers do not get stuck there.
             var isFirstSegmentGone = _log.HasLostFirstSegment && damage.From == _log.FirstSegmentOffset;
-            if (!isFirstSegmentGone
-                || MayCutOffTieredRecords(newStartOffset: damage.To)
-                || !await TryChangeLogAsync(log => log.AdvanceLogStartOffset(damage.To)).ConfigureAwait(false))
-            {
-                return false;
-            }
-
-            repairs.OnLost(replica, damage);
-            return true;
+            return isFirstSegmentGone
+                && !MayCutOffTieredRecords(newStartOffset: damage.To)
+                && await TryChangeLogAsync(log => ReportAndDropFirstSegment(log, damage)).ConfigureAwait(false);
         }
 
         // Retention has deleted the needed records on all other replicas, and would soon delete them here.
@@ -468,6 +460,12 @@ internal sealed class RepairAttempt(
         }
 
         return false;
+    }
+
+    private void ReportAndDropFirstSegment(Log log, DamagedRange damage)
+    {
+        repairs.OnLost(replica, damage);
+        log.AdvanceLogStartOffset(damage.To);
     }
 
     /// <summary>Consumers reach tiered records only if no offset is missing up to the log's start.</summary>
@@ -513,18 +511,25 @@ internal sealed class RepairAttempt(
 
             var isInstalled = false;
             var purgedOffset = copiesWholeSegment ? sources[0].PurgedOffset : 0;
-            await TryChangeLogAsync(log => isInstalled = log.TryInstall(restore, purgedOffset)).ConfigureAwait(false);
+            await TryChangeLogAsync(log => isInstalled = ReportAndInstall(log, restore, purgedOffset))
+                .ConfigureAwait(false);
             if (isInstalled)
             {
                 repairs.OnRepaired(replica, segment);
-                foreach (var range in restore.LostRanges.ToList())
-                {
-                    repairs.OnLost(replica, range);
-                }
             }
 
             return isInstalled;
         }
+    }
+
+    private bool ReportAndInstall(Log log, LogRestore restore, long purgedOffset)
+    {
+        foreach (var range in restore.LostRanges)
+        {
+            repairs.OnLost(replica, range);
+        }
+
+        return log.TryInstall(restore, purgedOffset);
     }
 
     private async Task<bool> TryFillGapFromPeersAsync(LogRestore restore, List<PeerLog> sources)

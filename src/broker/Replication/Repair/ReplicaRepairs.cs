@@ -19,15 +19,13 @@ public sealed record RepairSettings(ScrubSettings Scrub, IReadOnlySet<TopicParti
 
 /// <summary>Records that a replica of this broker cannot serve.</summary>
 /// <param name="IsLost">
-/// False while the replica tries to get them from another one; true once it has gone on without them.
+/// False while the replica tries to get them from another one. True once it has gone on without them, until the
+/// metadata has that loss.
 /// </param>
 public sealed record ReplicaDamage(TopicPartition Partition, DamagedRange Range, bool IsLost, bool HasOtherReplicas)
 {
-    /// <summary>The range is readable, but has a transaction whose marker is lost.</summary>
-    public bool LacksMarker { get; init; }
-
-    /// <summary>The replica had the records, and has cut them to follow a leader that lacks them.</summary>
-    public bool IsCutByFollower { get; init; }
+    /// <summary>Neither the disk nor tiered storage has the range.</summary>
+    public bool IsMissingFromTier { get; init; }
 
     /// <summary>The log and tiered storage differ, and the broker keeps both.</summary>
     public bool ConflictsWithTier { get; init; }
@@ -35,30 +33,29 @@ public sealed record ReplicaDamage(TopicPartition Partition, DamagedRange Range,
 
 /// <summary>
 /// The resources that all repairs on this broker share: the background scrubber, a disk thread, and the list of damaged
-/// or lost offset ranges.
+/// offset ranges.
 /// </summary>
-/// <remarks>Thread-safe.</remarks>
+/// <remarks>Thread-safe. The methods that report a loss block on the disk.</remarks>
 public sealed class ReplicaRepairs : IDisposable
 {
-    private enum DamageKind
-    {
-        Unreadable,
-        LostRecords,
-        LostMarker,
-        CutByFollower,
-        TierGap,
-        TierConflict,
-    }
+    /// <summary>A gap or conflict in tiered storage. Each leader finds it again for as long as it lasts.</summary>
+    private sealed record TierFault(ReplicaId Id, DamagedRange Range, bool IsConflict);
 
-    private sealed record Loss(ReplicaId Id, DamagedRange Range, DamageKind Kind, LostMarker? Marker = null);
+    /// <summary>A reported loss that is withdrawn if this replica copies the marker.</summary>
+    private sealed record MarkerReport(ReplicaId Id, LostMarker Marker, PartitionLoss Loss);
+
+    /// <summary>A replaced leader finds its markers soon, so older reports are dropped.</summary>
+    private const int MaxMarkerReports = 1000;
 
     private readonly RepairSettings _settings;
     private readonly ReplicaMetadata _metadata;
     private readonly ReplicaDirectory _replicas;
+    private readonly LossReporter _losses;
     private readonly ILogger _logger;
     private readonly IWorkThread _thread;
     private readonly CancellationTokenSource _stopping = new();
-    private ImmutableArray<Loss> _losses = [];
+    private ImmutableArray<TierFault> _tierFaults = [];
+    private ImmutableArray<MarkerReport> _markerReports = [];
     private long _repairedSegmentCount;
 
     internal ReplicaRepairs(
@@ -67,12 +64,14 @@ public sealed class ReplicaRepairs : IDisposable
         ReplicaDirectory replicas,
         ReplicaLogs logs,
         PeerReplicas peers,
+        LossReporter losses,
         TimeProvider time,
         ILogger logger)
     {
         _settings = settings;
         _metadata = metadata;
         _replicas = replicas;
+        _losses = losses;
         _logger = logger;
         _thread = logs.Threads.StartWorkThread("milena.repair");
         Peers = peers;
@@ -90,28 +89,17 @@ public sealed class ReplicaRepairs : IDisposable
     /// <summary>How many segments were replaced since the start.</summary>
     public long Repaired => Interlocked.Read(ref _repairedSegmentCount);
 
-    /// <summary>The ranges that are damaged now, and those accepted as lost since the node started.</summary>
+    /// <summary>The ranges that are damaged now, and the losses that the metadata does not have yet.</summary>
     public IEnumerable<ReplicaDamage> Damage
     {
         get
         {
-            var damaged = _replicas.All.SelectMany(
+            var unreadable = _replicas.All.SelectMany(
                 replica => GetDamagedRanges(replica.Log),
-                (replica, range) => new Loss(replica.Id, range, DamageKind.Unreadable));
-            foreach (var (id, range, kind, _) in damaged.Concat(_losses))
-            {
-                if (_metadata.PartitionOf(id) is { } partition)
-                {
-                    var hasOtherReplicas = _metadata.RegistrationOf(id) is { Replicas.Length: > 1 };
-                    var isLost = kind != DamageKind.Unreadable;
-                    yield return new ReplicaDamage(partition, range, isLost, hasOtherReplicas)
-                    {
-                        LacksMarker = kind == DamageKind.LostMarker,
-                        IsCutByFollower = kind == DamageKind.CutByFollower,
-                        ConflictsWithTier = kind == DamageKind.TierConflict,
-                    };
-                }
-            }
+                (replica, range) => DescribeDamage(replica.Id, range, isLost: false));
+            var unrecorded = _losses.Unrecorded.Select(
+                report => DescribeDamage(report.Id, ToRange(report.Loss), isLost: true));
+            return unreadable.Concat(_tierFaults.Select(DescribeTierFault)).Concat(unrecorded).OfType<ReplicaDamage>();
         }
     }
 
@@ -128,6 +116,11 @@ public sealed class ReplicaRepairs : IDisposable
         Scrubber.Dispose();
         _thread.Dispose();
     }
+
+    /// <summary>Reports records that a mirror's source has deleted before they were copied.</summary>
+    /// <param name="to">Exclusive.</param>
+    public void OnSkippedByMirror(Replica replica, long from, long to, string reason) =>
+        _losses.Report(replica.Id, LossKind.SkippedByMirror, from, to, reason);
 
     /// <param name="to">Exclusive.</param>
     internal bool AcceptsLoss(TopicPartition partition, long from, long to) =>
@@ -167,67 +160,73 @@ public sealed class ReplicaRepairs : IDisposable
 
     internal void OnLost(Replica replica, DamagedRange range)
     {
-        AddLoss(new Loss(replica.Id, range, DamageKind.LostRecords));
+        _losses.Report(replica.Id, LossKind.Records, range.From, range.To, range.Reason);
         ReplicationEvents.RecordsLost(_logger, replica.TopicPartition, range.From, range.To - 1, range.Reason);
     }
 
-    /// <summary>Reports a loss of unknown size once, as an empty range at the offset where the log continues.</summary>
-    internal void OnTailLost(Replica replica, long offset, string reason) =>
-        TryAddLossAt(replica, offset, reason, DamageKind.LostRecords);
+    /// <summary>Reports a loss of unknown size, at the offset where the log continues.</summary>
+    internal void OnTailLost(Replica replica, long offset, string reason)
+    {
+        _losses.Report(replica.Id, LossKind.LogEnd, offset, PartitionLoss.UnknownOffset, reason);
+        ReplicationEvents.EndLost(_logger, replica.TopicPartition, offset, reason);
+    }
 
     /// <summary>Reports once that neither the disk nor tiered storage has some offsets.</summary>
     internal void OnTierGap(Replica replica, long from, long to)
     {
         const string reason = "tiered storage has no object for them, so its older records are unreadable too. "
             + "If a deletion of these records was interrupted, repeat it";
-        var loss = new Loss(replica.Id, new DamagedRange(from, to, reason), DamageKind.TierGap);
-        if (!_losses.Contains(loss))
+        if (TryAddTierFault(new TierFault(replica.Id, new DamagedRange(from, to, reason), IsConflict: false)))
         {
-            AddLoss(loss);
             ReplicationEvents.RecordsLost(_logger, replica.TopicPartition, from, to - 1, reason);
         }
     }
 
-    internal void WithdrawTierGaps(Replica replica) => WithdrawLosses(replica, DamageKind.TierGap);
+    internal void WithdrawTierGaps(Replica replica) => WithdrawTierFaults(replica, isConflict: false);
 
-    internal void WithdrawTierConflicts(Replica replica) => WithdrawLosses(replica, DamageKind.TierConflict);
+    internal void WithdrawTierConflicts(Replica replica) => WithdrawTierFaults(replica, isConflict: true);
 
     internal void OnTierConflict(Replica replica, long offset)
     {
         const string reason = "tiered storage has records that this disk lacks, as after a start from an old copy. "
             + "The broker keeps both, and stops copying the partition";
-        ReportTierDifference(replica, offset, reason, DamageKind.TierConflict);
+        if (TryAddTierFault(new TierFault(replica.Id, new DamagedRange(offset, offset, reason), IsConflict: true)))
+        {
+            ReplicationEvents.DiffersFromTier(_logger, replica.TopicPartition, offset, reason);
+        }
     }
 
     internal void OnTieredRecordsReplaced(Replica replica, long offset)
     {
         const string reason = "tiered storage has other records than this log, though the first ones may be the same. "
             + "An unclean election or a setting has given them up, so the log replaces them";
-        ReportTierDifference(replica, offset, reason, DamageKind.LostRecords);
+        OnTailLost(replica, offset, reason);
     }
 
-    /// <summary>Reports committed records that a follower has cut, as an empty range at the first of them.</summary>
+    /// <summary>Reports committed records that a follower is about to cut, from an offset to its log's end.</summary>
     internal void OnCommittedRecordsCut(Replica replica, long offset, string reason) =>
-        TryAddLossAt(replica, offset, reason, DamageKind.CutByFollower);
+        _losses.Report(replica.Id, LossKind.CutByFollower, offset, replica.Log.LogEndOffset, reason);
 
     /// <summary>Reports a transaction that is still open where its producer's next one begins.</summary>
     internal void OnMarkerLost(Replica replica, LostMarker marker, long nextFirstOffset)
     {
         var reason = $"producer {marker.ProducerId} has begun its next transaction, whose outcome now applies to both";
-        var range = new DamagedRange(marker.FirstOffset, nextFirstOffset, reason);
-        AddLoss(new Loss(replica.Id, range, DamageKind.LostMarker, marker));
+        var loss = _losses.Report(replica.Id, LossKind.TransactionMarker, marker.FirstOffset, nextFirstOffset, reason);
+        var report = new MarkerReport(replica.Id, marker, loss);
+        ImmutableInterlocked.Update(ref _markerReports, reports => [.. reports.TakeLast(MaxMarkerReports - 1), report]);
         ReplicationEvents.MarkerLost(_logger, replica.TopicPartition, marker.FirstOffset, reason);
     }
 
     /// <summary>Withdraws the reports of the markers that a follower is about to copy.</summary>
     internal void WithdrawFoundMarkers(Replica replica, ReadOnlySpan<byte> batches)
     {
-        foreach (var loss in _losses)
+        foreach (var report in _markerReports)
         {
-            if (loss.Id == replica.Id && loss.Marker is { } marker && marker.IsFoundIn(batches, replica.Log))
+            if (report.Id == replica.Id && report.Marker.IsFoundIn(batches, replica.Log))
             {
-                ImmutableInterlocked.Update(ref _losses, losses => losses.Remove(loss));
-                ReplicationEvents.MarkerFound(_logger, replica.TopicPartition, loss.Range.From);
+                ImmutableInterlocked.Update(ref _markerReports, reports => reports.Remove(report));
+                _losses.Withdraw(replica.Id, report.Loss);
+                ReplicationEvents.MarkerFound(_logger, replica.TopicPartition, report.Marker.FirstOffset);
             }
         }
     }
@@ -262,31 +261,37 @@ public sealed class ReplicaRepairs : IDisposable
         return new DamagedRange(end, expectedEnd, reason);
     }
 
-    private void ReportTierDifference(Replica replica, long offset, string reason, DamageKind kind)
-    {
-        if (TryAddLossAt(replica, offset, reason, kind))
-        {
-            ReplicationEvents.DiffersFromTier(_logger, replica.TopicPartition, offset, reason);
-        }
-    }
+    /// <returns>False if the fault is already reported.</returns>
+    private bool TryAddTierFault(TierFault fault) =>
+        ImmutableInterlocked.Update(ref _tierFaults, faults => faults.Contains(fault) ? faults : faults.Add(fault));
 
-    /// <returns>False if the loss is already reported.</returns>
-    private bool TryAddLossAt(Replica replica, long offset, string reason, DamageKind kind)
+    private void WithdrawTierFaults(Replica replica, bool isConflict) => ImmutableInterlocked.Update(
+        ref _tierFaults, faults => faults.RemoveAll(fault => fault.Id == replica.Id && fault.IsConflict == isConflict));
+
+    /// <returns>Null if the topic is deleted.</returns>
+    private ReplicaDamage? DescribeDamage(ReplicaId id, DamagedRange range, bool isLost)
     {
-        var loss = new Loss(replica.Id, new DamagedRange(offset, offset, reason), kind);
-        if (_losses.Contains(loss))
+        if (_metadata.PartitionOf(id) is not { } partition)
         {
-            return false;
+            return null;
         }
 
-        AddLoss(loss);
-        return true;
+        return new ReplicaDamage(partition, range, isLost, _metadata.RegistrationOf(id) is { Replicas.Length: > 1 });
     }
 
-    private void WithdrawLosses(Replica replica, DamageKind kind) => ImmutableInterlocked.Update(
-        ref _losses, losses => losses.RemoveAll(loss => loss.Id == replica.Id && loss.Kind == kind));
+    private ReplicaDamage? DescribeTierFault(TierFault fault)
+    {
+        if (DescribeDamage(fault.Id, fault.Range, isLost: true) is not { } damage)
+        {
+            return null;
+        }
 
-    private void AddLoss(Loss loss) => ImmutableInterlocked.Update(ref _losses, losses => losses.Add(loss));
+        return damage with { ConflictsWithTier = fault.IsConflict, IsMissingFromTier = !fault.IsConflict };
+    }
+
+    /// <summary>The range is empty if the loss has no known end.</summary>
+    private static DamagedRange ToRange(PartitionLoss loss) =>
+        new(loss.FirstOffset, Math.Max(loss.FirstOffset, loss.EndOffset), loss.Reason);
 
     private static IEnumerable<DamagedRange> GetDamagedRanges(Log log)
     {

@@ -51,18 +51,12 @@ internal sealed class TieredEndCheck(
             return await TryLeaveCheckToLeaderAsync(replica, takeover, end, tryChangeLog).ConfigureAwait(false);
         }
 
-        if (!await tryChangeLog(log => StartOver(log, storeEnd.Offset)).ConfigureAwait(false))
+        if (!await tryChangeLog(_ => ReportAndStartOver(replica, takeover, storeEnd.Offset)).ConfigureAwait(false))
         {
             return false;
         }
 
         ReplicationEvents.ContinuesAfterTier(logger, replica.TopicPartition, storeEnd.Offset);
-        // The takeover reports a known range next, and a mirror fetches the records again.
-        if (ReplicaRepairs.FindLostEnd(replica.Log) is null && takeover.KeepsOffsets)
-        {
-            repairs.OnTailLost(replica, storeEnd.Offset, "its disk lacked records, and tiered storage ends there");
-        }
-
         return true;
     }
 
@@ -79,8 +73,15 @@ internal sealed class TieredEndCheck(
         return tryChangeLog(log => log.SetUncheckedEnd(end));
     }
 
-    private static void StartOver(Log log, long offset)
+    private void ReportAndStartOver(Replica replica, Takeover takeover, long offset)
     {
+        // The takeover reports a known range next, and a mirror fetches the records again.
+        var log = replica.Log;
+        if (log.ExpectedEndOffset <= offset && takeover.KeepsOffsets)
+        {
+            repairs.OnTailLost(replica, offset, "its disk lacked records, and tiered storage ends there");
+        }
+
         // Other replicas may have records beyond the store's end.
         log.MarkIncomplete(log.ExpectedEndOffset);
         log.TruncateFullyAndStartAt(offset);

@@ -47,6 +47,7 @@ internal static class WholeClusterCommands
             session.Warn(new OverdueSchedules().Check(health.Facts).Select(finding => $"{finding}"));
             await WorkWarnings.PrintAsync(session, health).ConfigureAwait(false);
             session.Warn(new SecondClusters().Check(health.Facts).Select(finding => $"{finding}"));
+            session.Warn(new LostRecords().Check(health.Facts).Select(finding => $"{finding}"));
             var membership = new ClusterMembership(health.Facts);
             session.Output.WriteDetails(
                 ("cluster", cluster.ClusterId),

@@ -80,8 +80,7 @@ internal sealed class NodeReporter(
         var (from, to, reason) = damage.Range;
         return new DamageFacts(damage.Partition.ToString(), from, to, reason, damage.IsLost, damage.HasOtherReplicas)
         {
-            LacksMarker = damage.LacksMarker,
-            IsCutByFollower = damage.IsCutByFollower,
+            IsMissingFromTier = damage.IsMissingFromTier,
             ConflictsWithTier = damage.ConflictsWithTier,
         };
     }

@@ -17,7 +17,7 @@ public sealed class ClusterHealth
     {
         Facts = facts;
         var findings = Checks.States.SelectMany(check => check.Check(facts)).ToList();
-        IsHealthy = findings.Count == 0 && facts.IsMetadataConfirmed;
+        IsHealthy = findings.TrueForAll(finding => finding.LeavesClusterHealthy) && facts.IsMetadataConfirmed;
         _symptoms = [.. findings.SelectMany(finding => finding.Symptoms), .. FindUnconfirmedStates(facts)];
         _byTopic = _symptoms.ToLookup(symptom => symptom.Partition?.Topic);
         _byBroker = _symptoms.ToLookup(symptom => symptom.Broker);

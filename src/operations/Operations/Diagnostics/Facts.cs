@@ -65,6 +65,9 @@ public sealed record Facts
 
     public Listing<MirrorStatus> Mirrors { get; init; } = new([]);
 
+    /// <summary>The losses in the metadata that no operator has acknowledged, the oldest first.</summary>
+    internal Listing<LossDescription> Losses { get; init; } = new([]);
+
     public LagLimits Limits { get; init; } = LagLimits.Default;
 
     /// <summary>
@@ -101,6 +104,7 @@ public sealed record Facts
             Connectors = (Connectors with { Problem = connectorsProblem }).WithFallbackTo(before.Connectors),
             Queries = (Queries with { Problem = queriesProblem }).WithFallbackTo(before.Queries),
             Mirrors = Mirrors.WithFallbackTo(before.Mirrors),
+            Losses = Losses.WithFallbackTo(before.Losses),
             Brokers = [.. Brokers.Select(broker => FillInFromEarlierFacts(broker, before))],
         };
     }

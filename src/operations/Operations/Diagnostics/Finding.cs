@@ -50,6 +50,9 @@ public sealed record Finding(Danger Danger, string Problem, string Remedy)
     /// <summary>The brokers, log directories and partitions that are not healthy because of it.</summary>
     internal IReadOnlyList<Symptom> Symptoms { get; init; } = [];
 
+    /// <summary>Set on the few findings of <see cref="Checks.States"/> that change no state.</summary>
+    internal bool LeavesClusterHealthy { get; init; }
+
     /// <summary>The danger as a word: <c>serious</c>, <c>warning</c> or <c>notice</c>.</summary>
     public string DangerName => Danger.ToString().ToLowerInvariant();
 
@@ -81,6 +84,7 @@ public static class Checks
         new SilentBrokers(),
         new FailedDirectories(),
         new DamagedRecords(),
+        new LostRecords(),
         new RefusedRecords(),
     ];
 

@@ -43,7 +43,8 @@ internal sealed class HealthReader(
             ReadBrokerWithAllReplicasAsync,
             cancellation).ConfigureAwait(false);
         var quorumLeader = facts.QuorumLeader ?? await FindQuorumLeaderAsync(cancellation).ConfigureAwait(false);
-        return facts with { QuorumLeader = quorumLeader };
+        var losses = await ReadLossesAsync(facts, cancellation).ConfigureAwait(false);
+        return facts with { QuorumLeader = quorumLeader, Losses = losses };
     }
 
     /// <summary>
@@ -80,6 +81,14 @@ internal sealed class HealthReader(
         }
 
         facts = await AddBrokerFactsAsync(facts, cluster, ReadOrProbeBrokerAsync, cancellation).ConfigureAwait(false);
+        if (mayDescribe)
+        {
+            var names = facts.Topics.Select(topic => topic.Topic.Name).ToHashSet();
+            var losses = await ReadLossesAsync(facts, cancellation).ConfigureAwait(false);
+            var ofTopics = losses.Items.Where(loss => names.Contains(loss.Partition.Topic));
+            facts = facts with { Losses = losses with { Items = [.. ofTopics] } };
+        }
+
         if (facts.QuorumLeader is null && mayDescribe && facts.Brokers.Any(broker => broker.Responds))
         {
             return facts with { QuorumLeader = await FindQuorumLeaderAsync(cancellation).ConfigureAwait(false) };
@@ -221,6 +230,28 @@ internal sealed class HealthReader(
         }
 
         return await reading.ConfigureAwait(false);
+    }
+
+    /// <summary>Asks a broker that has just responded. A client that may not see the disks sees no losses.</summary>
+    private async Task<Listing<LossDescription>> ReadLossesAsync(Facts facts, CancellationToken cancellation)
+    {
+        var brokers = facts.Brokers.Where(candidate => candidate is { Responds: true, AreDisksHidden: false });
+        if (brokers.MinBy(candidate => candidate.IsCutOff) is not { } broker)
+        {
+            return new([], "no broker shows them.");
+        }
+
+        using var deadline = CancellationTokenSource.CreateLinkedTokenSource(cancellation);
+        deadline.CancelAfter(_timeout);
+        try
+        {
+            return new(await admin.DescribeLossesAsync(broker.Id, deadline.Token).ConfigureAwait(false) ?? []);
+        }
+        catch (Exception e)
+            when (e is ClientException or OperationCanceledException && !cancellation.IsCancellationRequested)
+        {
+            return new([], e is ClientException ? e.Message : $"broker {broker.Id} does not respond.");
+        }
     }
 
     /// <summary>Queries the quorum for its leader. Needed for brokers without a node report, such as Kafka's.</summary>

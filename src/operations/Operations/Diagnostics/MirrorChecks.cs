@@ -6,13 +6,13 @@ using Milena.Wire;
 namespace Milena.Operations.Diagnostics;
 
 /// <summary>
-/// Finds mirrors whose source is unreachable, stopped partitions, topics that are further behind than the limits allow,
-/// and records that the source has deleted before they were copied.
+/// Finds mirrors whose source is unreachable, stopped partitions, and topics that are further behind than the limits
+/// allow.
 /// </summary>
 internal sealed class HeldUpMirrors : ICheck
 {
     public IEnumerable<Finding> Check(Facts facts) => facts.Mirrors.Items.SelectMany(mirror =>
-        new[] { CheckStoppedPartitions(mirror), CheckLag(mirror, facts), CheckSkippedRecords(mirror) }.OfType<Finding>()
+        new[] { CheckStoppedPartitions(mirror), CheckLag(mirror, facts) }.OfType<Finding>()
             .Select(finding => WithMirrorSubject(mirror, finding)));
 
     /// <summary>The finding, with the mirror as its subject.</summary>
@@ -82,34 +82,6 @@ internal sealed class HeldUpMirrors : ICheck
             $"A first copy takes its time. If the mirror does not catch up, raise its --max-rate or the source's quota: {FormatStatusCommand(mirror)}")
         { About = "late" };
     }
-
-    private static Finding? CheckSkippedRecords(MirrorStatus mirror)
-    {
-        // The only other notice is about records that the source has deleted.
-        var skipping = (
-            from topic in GetFetchedTopics(mirror)
-            where !IsPurgedByApplication(topic.Name)
-            from partition in topic.Description.Partitions
-            where partition.Notice is not (null or MirrorNotices.Compacted)
-            select (Name: $"{topic.Name}-{partition.Partition}", partition.Notice)).ToList();
-        if (skipping is not [var first, ..])
-        {
-            return null;
-        }
-
-        var names = Checks.Names(skipping.ConvertAll(partition => partition.Name));
-        return new Finding(
-            Danger.Warning,
-            $"The mirror {mirror.Name} has skipped records of {names}. {first.Name}: {first.Notice}",
-            "Raise the source's retention or the mirror's --max-rate. This alert ends when you pause and resume the "
-                + $"mirror. To see the offsets: {FormatStatusCommand(mirror)}")
-        { About = "skipped" };
-    }
-
-    /// <summary>Streams and SQL delete the records of these topics as soon as they no longer need them.</summary>
-    private static bool IsPurgedByApplication(string topic) =>
-        StatefulFeatures.FindTopic(topic) is { IsPurgedByOwner: true }
-        || topic.EndsWith("-changelog", StringComparison.Ordinal);
 
     private static bool IsOverLagLimits(MirrorTopicStatus topic, Facts facts)
     {

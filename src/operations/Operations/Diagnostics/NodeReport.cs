@@ -27,16 +27,14 @@ public sealed record CertificateFacts(string Listener, DateTimeOffset End)
 /// <param name="Partition">The partition, in the form <c>topic-0</c>.</param>
 /// <param name="To">The exclusive end offset of the damaged range.</param>
 /// <param name="IsLost">
-/// False while the broker tries to recover the records from another replica; true once it has given up.
+/// False while the broker tries to recover the records from another replica. True once it has given up, until the
+/// metadata has that loss.
 /// </param>
 public sealed record DamageFacts(
     string Partition, long From, long To, string Reason, bool IsLost, bool HasOtherReplicas)
 {
-    /// <summary>The range is readable, but has a transaction whose marker is lost.</summary>
-    public bool LacksMarker { get; init; }
-
-    /// <summary>The replica had the records, and has cut them to follow a leader that lacks them.</summary>
-    public bool IsCutByFollower { get; init; }
+    /// <summary>Neither the disk nor tiered storage has the range.</summary>
+    public bool IsMissingFromTier { get; init; }
 
     /// <summary>The log and tiered storage differ, and the broker keeps both.</summary>
     public bool ConflictsWithTier { get; init; }

@@ -1,3 +1,4 @@
+using Milena.Model;
 using Milena.Storage;
 using Milena.Support;
 
@@ -45,22 +46,25 @@ public sealed partial class DamageRepairTests
         short markerEpoch, bool staysReported)
     {
         await using var cluster = Start(NoScrubbing);
+        cluster.Controller.FinishUpgrade();
         await cluster.AppendAsync(Orders, Batches.Idempotent(7, 0, 0, transactional: true));
         await cluster.WaitUntilInSyncAsync(Orders);
-        cluster.Network.Isolate(1, [TestNetwork.Controller, .. TestCluster.Ids]);
+        cluster.Network.Isolate(1, TestCluster.Ids);
         cluster.Controller.Hold(1, true);
         cluster.Controller.Fence(1);
         await cluster.AppendAsync(Orders, Batches.Marker(7, markerEpoch, commit: false));
         var replaced = cluster.Nodes[1];
         await replaced.AppendAsync(Orders, Batches.Idempotent(7, 1, 0, transactional: true), timeoutMs: 50);
-        Assert.True(Assert.Single(replaced.Host.Repairs.Damage).LacksMarker);
+        var loss = Assert.Single(await WhenLossesAreRecordedAsync(cluster, replaced));
+        Assert.Equal(LossKind.TransactionMarker, loss.Kind);
 
         cluster.Network.HealAll();
         cluster.Controller.Hold(1, false);
         cluster.Controller.Unfence(1);
         await cluster.WaitUntilInSyncAsync(Orders);
 
-        Assert.Equal(staysReported, replaced.Host.Repairs.Damage.Any());
+        await cluster.WhenAsync(
+            "only a true loss is recorded", () => cluster.Controller.Image.Losses.All.Any() == staysReported);
     }
 
     [Theory]
@@ -111,7 +115,7 @@ public sealed partial class DamageRepairTests
     [InlineData(28, "1")]
     [InlineData(28, "1000")]
     [InlineData(2, "1000")]
-    public async Task A_sole_replica_reports_and_keeps_the_intact_batches_that_recovery_cuts_off(
+    public async Task A_sole_replica_reports_and_keeps_a_changed_batch_and_those_after_it(
         int badBatch, string flushMessages)
     {
         await using var cluster = Start(NoScrubbing, settings: ("log.flush.interval.messages", flushMessages));
@@ -141,7 +145,7 @@ public sealed partial class DamageRepairTests
     public async Task A_torn_last_batch_is_not_reported()
     {
         await using var cluster = Start(NoScrubbing);
-        await CrashWithBadBatchAsync(cluster, badBatch: 29);
+        await CrashWithTornLastBatchAsync(cluster);
 
         var node = await StartSoleReplicaAsync(cluster);
 
@@ -153,7 +157,7 @@ public sealed partial class DamageRepairTests
     public async Task A_segment_of_zeros_after_a_torn_batch_is_neither_reported_nor_kept()
     {
         await using var cluster = Start(NoScrubbing);
-        await CrashWithBadBatchAsync(cluster, badBatch: 29);
+        await CrashWithTornLastBatchAsync(cluster);
         var disk = cluster.DiskOf(1);
         var folder = Path.GetDirectoryName(GetLastSegmentPath(cluster, 1, Unreplicated))!;
         WriteZeros(disk, LogFiles.Path(folder, 30, LogFiles.LogSuffix), bytes: 1000);
@@ -165,20 +169,20 @@ public sealed partial class DamageRepairTests
     }
 
     [Fact]
-    public async Task Recovery_keeps_no_more_batches_when_earlier_copies_take_a_tenth_of_the_free_space()
+    public async Task Retention_keeps_the_copies_of_cut_records()
     {
-        const int earlierBytes = 100_000;
         await using var cluster = Start(NoScrubbing);
         await CrashWithBadBatchAsync(cluster, badBatch: 2);
-        var disk = cluster.DiskOf(1);
-        var folder = Path.GetDirectoryName(GetLastSegmentPath(cluster, 1, Unreplicated))!;
-        WriteZeros(disk, LogFiles.Path(folder, 1, LogFiles.LogSuffix + LogFiles.DamagedSuffix), earlierBytes);
-        disk.CapacityBytes = disk.UsedBytes + (9 * earlierBytes);
-
         var node = await StartSoleReplicaAsync(cluster);
+        var copies = ReadDamagedFiles(cluster.DiskOf(1));
+        await FillAsync(cluster, Unreplicated);
+        var log = node.Find(Unreplicated)!.Log;
 
-        Assert.Equal(2, Assert.Single(node.Host.Repairs.Damage).Range.From);
-        Assert.Equal(earlierBytes, ReadDamagedFiles(disk).Length);
+        await node.Host.Logs.TruncateAsync(log, _ => log.AdvanceLogStartOffset(log.Segments.Active.BaseOffset));
+
+        Assert.InRange(log.FirstSegmentOffset, 3, long.MaxValue);
+        Assert.Equal(28 * BatchBytes, copies.Length);
+        Assert.Equal(copies, ReadDamagedFiles(cluster.DiskOf(1)));
     }
 
     [Fact]
@@ -202,7 +206,7 @@ public sealed partial class DamageRepairTests
         await FillAsync(cluster, Orders);
         FailSyncsOfDamagedFiles(cluster.DiskOf(1));
 
-        Assert.False(cluster.Nodes[1].Find(Orders)!.Log.TrySaveCopyFrom(2));
+        Assert.Throws<LogIOException>(() => cluster.Nodes[1].Find(Orders)!.Log.SaveCopyFrom(2));
 
         Assert.Empty(ReadDamagedFiles(cluster.DiskOf(1)));
     }
@@ -210,7 +214,7 @@ public sealed partial class DamageRepairTests
     [Theory]
     [InlineData(true)]
     [InlineData(false)]
-    public async Task A_returning_replica_reports_the_committed_records_that_it_cuts_and_keeps_them_if_it_has_space(
+    public async Task A_returning_replica_cuts_committed_records_only_when_it_has_saved_and_reported_them(
         bool hasSpace)
     {
         await using var cluster = Start(NoScrubbing);
@@ -223,18 +227,24 @@ public sealed partial class DamageRepairTests
         var end = (int)leader.Find(Orders)!.Log.LogEndOffset;
         var cutBytes = bytes[(end * BatchBytes)..];
         var disk = cluster.DiskOf(1);
-        if (!hasSpace)
+        var shortagesLeft = hasSpace ? 0 : 2;
+        disk.Fault = (operation, path) =>
         {
-            disk.CapacityBytes = disk.UsedBytes + (9 * cutBytes.Length);
-        }
+            var isCopy = operation == DiskOperation.Sync && Path.GetExtension(path) == LogFiles.DamagedSuffix;
+            if (isCopy && Interlocked.Decrement(ref shortagesLeft) >= 0)
+            {
+                throw DiskErrors.NoSpace();
+            }
+        };
+        cluster.Controller.FinishUpgrade();
 
         var returning = cluster.StartNode(1);
         await cluster.WhenAsync("broker 1 is in sync", () => cluster.Controller.Find(Orders).Isr.Contains(1));
 
-        var report = Assert.Single(returning.Host.Repairs.Damage);
-        Assert.Equal((end, true), (report.Range.From, report.IsLost));
-        Assert.True(report.IsCutByFollower);
-        Assert.Equal(hasSpace ? cutBytes : [], ReadDamagedFiles(disk));
+        var losses = await WhenLossesAreRecordedAsync(cluster, returning);
+        var loss = Assert.Single(losses, found => found.BrokerId == 1);
+        Assert.Equal((LossKind.CutByFollower, end, 30), (loss.Kind, loss.FirstOffset, loss.EndOffset));
+        Assert.Equal(cutBytes, ReadDamagedFiles(disk));
     }
 
     [Fact]
@@ -263,6 +273,14 @@ public sealed partial class DamageRepairTests
         cluster.DiskOf(1).CorruptByte(segment.Path, position + 100);
         ForgetCheckpoints(cluster.DiskOf(1));
         return bytes;
+    }
+
+    private static async Task CrashWithTornLastBatchAsync(TestCluster cluster)
+    {
+        await CrashWithBadBatchAsync(cluster, badBatch: 29);
+        var disk = cluster.DiskOf(1);
+        var file = GetLastSegmentPath(cluster, 1, Unreplicated);
+        disk.Replace(file, disk.Content(file).AsSpan(..^10), sync: true);
     }
 
     private static void WriteZeros(FaultyDisk disk, string path, int bytes)

@@ -57,5 +57,8 @@ public sealed class IsrProposalTests
 
         public Task<AssignReplicasToDirsResponse> AssignAsync(AssignReplicasToDirsRequest request, TimeSpan timeout) =>
             throw new NotSupportedException();
+
+        public Task<ReportLossesResponse> ReportAsync(ReportLossesRequest request, TimeSpan timeout) =>
+            throw new NotSupportedException();
     }
 }

@@ -67,6 +67,8 @@ public sealed partial class AuthorizationTests
         DescribeQuorum                Describe Cluster kafka-cluster                                      ClusterAuthorizationFailed
         UpdateFeatures                Alter Cluster kafka-cluster                                         ClusterAuthorizationFailed
         DescribeCluster               Describe Cluster kafka-cluster                                      hidden
+        DescribeLosses                Describe Cluster kafka-cluster                                      ClusterAuthorizationFailed
+        AcknowledgeLosses             Alter Cluster kafka-cluster                                         ClusterAuthorizationFailed
         DescribeMirrors               Describe Cluster kafka-cluster                                      ClusterAuthorizationFailed
         AlterMirror                   Alter Cluster kafka-cluster                                         ClusterAuthorizationFailed
         CopyGroupOffsets              Read Group group                                                    GroupAuthorizationFailed

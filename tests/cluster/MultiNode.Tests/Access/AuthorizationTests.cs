@@ -70,6 +70,8 @@ public sealed partial class AuthorizationTests : IDisposable
         OffsetDelete: Delete Group, Read Topic
         DescribeQuorum: Describe Cluster
         UpdateFeatures: Alter Cluster
+        DescribeLosses: Describe Cluster
+        AcknowledgeLosses: Alter Cluster
         DescribeMirrors: Describe Cluster
         AlterMirror: Alter Cluster
         CopyGroupOffsets: Read Group, Read Topic
@@ -217,6 +219,8 @@ public sealed partial class AuthorizationTests : IDisposable
         (ApiKey.OffsetDelete, 0, new OffsetDeleteRequest { GroupId = Group }),
         (ApiKey.DescribeQuorum, 2, new DescribeQuorumRequest()),
         (ApiKey.UpdateFeatures, 2, new UpdateFeaturesRequest()),
+        (ApiKey.DescribeLosses, 0, new DescribeLossesRequest()),
+        (ApiKey.AcknowledgeLosses, 0, new AcknowledgeLossesRequest()),
         (ApiKey.DescribeMirrors, 0, new DescribeMirrorsRequest()),
         (ApiKey.AlterMirror, 0, new AlterMirrorRequest()),
         (ApiKey.CopyGroupOffsets, 0, new CopyGroupOffsetsRequest { Groups = [new() { GroupId = Group }] }),

@@ -174,13 +174,14 @@ public sealed class TieredLossTests : IAsyncLifetime
         await _cluster.StopAsync(1);
 
         await StartNodeAsync("--set", $"milena.repair.accept-loss={LogFolder}");
-        await WhenLossIsReportedAsync("replaces them");
+        await WhenLossIsRecordedAsync("replaces them");
         await MoveAllRecordsToStoreAsync();
         await _cluster.StopAsync(1);
         await StartNodeAsync();
 
         Assert.Equal([0, 1, 2, 3, 4, 5], await ReadOffsetsUpToAsync(LatestEnd - 1));
         Assert.Empty(_cluster[1].Replicas.Repairs.Damage);
+        Assert.Contains(Losses, loss => loss.Reason.Contains("replaces them", StringComparison.Ordinal));
     }
 
     [Fact]
@@ -237,7 +238,7 @@ public sealed class TieredLossTests : IAsyncLifetime
 
         await StartNodeAsync(unclean);
 
-        await WhenLossIsReportedAsync("replaces them");
+        await WhenLossIsRecordedAsync("replaces them");
         await MoveAllRecordsToStoreAsync();
     }
 
@@ -299,6 +300,7 @@ public sealed class TieredLossTests : IAsyncLifetime
         await MoveAllRecordsToStoreAsync();
         Assert.Null(LocalLog.UncheckedEnd);
         Assert.Empty(_cluster[1].Replicas.Repairs.Damage);
+        Assert.Empty(Losses);
     }
 
     [Fact]
@@ -314,7 +316,7 @@ public sealed class TieredLossTests : IAsyncLifetime
         Directory.Move(UnmountedStore, Store);
 
         await StartNodeAsync("--set", $"milena.repair.accept-loss={LogFolder}:{StoreEnd}-{LatestEnd - 1}");
-        await Wait.UntilAsync(() => _cluster[1].Replicas.Repairs.Damage.Any(damage => damage.IsLost));
+        await Wait.UntilAsync(() => Losses.Any());
 
         await AssertLogContinuesAtAsync(LatestEnd);
     }
@@ -353,8 +355,7 @@ public sealed class TieredLossTests : IAsyncLifetime
     private async Task AssertLogContinuesAtAsync(long offset)
     {
         Assert.Equal(offset, Wire.Append(Batches.Plain()));
-        Assert.Contains(
-            _cluster[1].Replicas.Repairs.Damage, damage => damage is { IsLost: true, Range.From: StoreEnd });
+        await Wait.UntilAsync(() => Losses.Any(loss => loss.FirstOffset == StoreEnd));
         long[] expected = [0, 1, 2, 3, offset];
         Assert.Equal(expected, await ReadOffsetsUpToAsync(offset));
 
@@ -363,6 +364,11 @@ public sealed class TieredLossTests : IAsyncLifetime
         await StartNodeAsync();
         Assert.Equal(expected, await ReadOffsetsUpToAsync(offset));
     }
+
+    private IEnumerable<Protocol.LossRecord> Losses => _cluster[1].Metadata.Current.ListLosses();
+
+    private Task WhenLossIsRecordedAsync(string reason) =>
+        Wait.UntilAsync(() => Losses.Any(loss => loss.Reason.Contains(reason, StringComparison.Ordinal)));
 
     private Task WhenLossIsReportedAsync(string reason) => Wait.UntilAsync(
         () => _cluster[1].Replicas.Repairs.Damage.Any(

@@ -82,7 +82,7 @@ public sealed class DurabilitySettingsTests
         await cluster.StopAsync(1);
         var node = await cluster.StartAsync(1, more: ["--set", "milena.scrub.interval-ms=10", "--set", acceptLoss]);
         await Wait.UntilAsync(
-            () => node.Replicas.Repairs.Damage.Any(damage => damage is { IsLost: true, Range: { From: 1, To: 2 } }),
+            () => node.Metadata.Current.ListLosses().Any(loss => loss is { FirstOffset: 1, EndOffset: 2 }),
             expected: "the damaged record is given up");
     }
 }

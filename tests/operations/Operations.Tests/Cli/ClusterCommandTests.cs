@@ -44,7 +44,7 @@ public sealed class ClusterCommandTests(ClusterCommandTests.ThreeNodes milena)
         Assert.Equal(4, (await RunAsync("cluster", "brokers")).Lines.Count);
         var features = (await RunAsync("cluster", "features")).Succeeded();
         Assert.Contains("metadata.version", features);
-        Assert.Matches(@"milena\.version +\d +0 +5 ", features);
+        Assert.Matches(@"milena\.version +\d +0 +6 ", features);
         using var quorum = JsonDocument.Parse((await RunAsync("cluster", "quorum", "--output", "json")).Succeeded());
         Assert.Equal(3, quorum.RootElement.GetProperty("nodes").GetArrayLength());
         Assert.Equal(4, (await RunAsync("partition", "directories")).Lines.Count);

@@ -322,7 +322,7 @@ public sealed class CheckTests
             WithDamage(damage with { HasOtherReplicas = false }),
             WithDamage());
         AssertFinding<DamagedRecords>(
-            Danger.Serious, "has lost the records", WithDamage(damage with { IsLost = true }), WithDamage());
+            Danger.Serious, "has found a loss", WithDamage(damage with { IsLost = true }), WithDamage());
         var facts = WithDamage(damage);
         var both = facts with { Brokers = [facts.Brokers[0], facts.Brokers[0] with { Id = 99 }] };
         Assert.Equal(
@@ -330,15 +330,23 @@ public sealed class CheckTests
     }
 
     [Fact]
+    public void Records_that_a_mirror_has_skipped_are_the_only_loss_that_leaves_a_cluster_healthy()
+    {
+        foreach (var kind in Enum.GetValues<LossKind>())
+        {
+            var facts = WithLoss(kind);
+
+            Assert.EndsWith("milena loss acknowledge orders", Assert.Single(new LostRecords().Check(facts)).Remedy);
+            Assert.Equal(kind == LossKind.SkippedByMirror, new ClusterHealth(facts).IsHealthy);
+        }
+    }
+
+    [Fact]
     public void A_lost_transaction_marker_is_not_described_as_lost_records()
     {
-        var damage = new DamageFacts("orders-0", 5, 8, "producer 7", IsLost: true, HasOtherReplicas: false)
-        {
-            LacksMarker = true,
-        };
-        var facts = Brokers(BrokerWithDirectories(new("/a")) with { Report = new NodeReport { Damage = [damage] } });
+        var facts = WithLoss(LossKind.TransactionMarker);
 
-        var finding = Assert.Single(new DamagedRecords().Check(facts));
+        var finding = Assert.Single(new LostRecords().Check(facts));
 
         Assert.Equal(Danger.Serious, finding.Danger);
         Assert.Contains("lacks the marker of a transaction in orders-0 at offsets 5 to 7", finding.Problem);
@@ -382,13 +390,9 @@ public sealed class CheckTests
     [Fact]
     public void The_remedy_for_records_that_a_follower_has_cut_resets_no_groups()
     {
-        var damage = new DamageFacts("orders-0", 5, 5, "it cut them", IsLost: true, HasOtherReplicas: true)
-        {
-            IsCutByFollower = true,
-        };
-        var facts = Brokers(BrokerWithDirectories(new("/a")) with { Report = new NodeReport { Damage = [damage] } });
+        var facts = WithLoss(LossKind.CutByFollower);
 
-        var finding = Assert.Single(new DamagedRecords().Check(facts));
+        var finding = Assert.Single(new LostRecords().Check(facts));
 
         Assert.Equal(Danger.Serious, finding.Danger);
         Assert.Contains("had committed records of orders-0 from offset 5 on", finding.Problem);
@@ -470,5 +474,11 @@ public sealed class CheckTests
                 [new PartitionDescription(0, leader, 0, replicas, inSync ?? replicas, [], null)],
                 null),
             settings.ToDictionary(setting => setting.Name, setting => setting.Value));
+    }
+
+    private static Facts WithLoss(LossKind kind)
+    {
+        var loss = new PartitionLoss(kind, FirstOffset: 5, EndOffset: 8, BrokerId: 1, FoundAtMs: 0, "a reason");
+        return Brokers(BrokerWithDirectories(new("/a"))) with { Losses = new([new(Id: 1, new("orders", 0), loss)]) };
     }
 }

@@ -40,6 +40,10 @@ public sealed class ClusterHealthTests
         (CreateFacts(
             HealthyBroker with { Report = Report with { Damage = [new("my-topic-0", 0, 1, "", false, true)] } }),
             "damaged; damaged; ok; 1 damaged"),
+        (CreateFacts(HealthyBroker) with
+        {
+            Losses = new([new(Id: 1, new("my-topic", 0), new(Model.LossKind.Records, 0, 1, 1, 0, "a bad batch"))]),
+        }, "ok; ok; ok; 1 damaged"),
     ];
 
     [Fact]

@@ -33,7 +33,7 @@ public sealed class LostTailAlertTests : IDisposable
         node.Start(settings);
 
         await using var alerts = new AlertWatch(node.Address);
-        await alerts.WaitForAlertAsync<DamagedRecords>("had read further to offset 1,");
+        await alerts.WaitForAlertAsync<LostRecords>("had read further to offset 1,");
     }
 
     public void Dispose() => _store.Delete(recursive: true);

@@ -84,22 +84,6 @@ public sealed class MirrorDiagnosticsTests
     }
 
     [Fact]
-    public void Records_that_the_source_deleted_before_the_copy_raise_an_alert_unless_an_application_purged_them()
-    {
-        var skipped = InSync with { Notice = "The source has deleted the offsets 1 to 3 before they were copied." };
-        MirrorTopic[] topics =
-        [
-            Topic("a", skipped), Topic("b", InSync with { Notice = MirrorNotices.Compacted }),
-            Topic("app-x-repartition", skipped), Topic("app-x-changelog", skipped),
-            Topic("ours", skipped) with { State = MirrorState.Switched },
-        ];
-
-        var finding = Assert.Single(Checks.Check(CreateFacts(Mirror(topics))));
-
-        Assert.Equal($"The mirror old has skipped records of a-0. a-0: {skipped.Notice}", finding.Problem);
-    }
-
-    [Fact]
     public void A_paused_topic_raises_no_alert() =>
         Assert.Empty(Checks.Check(CreateFacts(Mirror([Topic("a", SourceUnreachable) with { IsPaused = true }]))));
 

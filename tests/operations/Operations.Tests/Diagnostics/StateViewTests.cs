@@ -19,7 +19,7 @@ public sealed class StateViewTests
         string[] exemptCommandGroups =
         [
             "acl", "apply", "backup", "bench", "completion", "config", "consume", "demo", "export", "key", "log",
-            "manual",
+            "loss", "manual",
             "plan", "produce", "quota", "restore", "role", "schema", "secure", "start", "transaction", "user",
             "version", "delegation-token",
         ];

@@ -101,7 +101,7 @@ public sealed class MirroredRecordTests(TwoClusters clusters)
     }
 
     [Fact]
-    public async Task Records_deleted_before_they_were_copied_are_skipped_with_a_notice()
+    public async Task Records_deleted_before_they_were_copied_are_skipped_and_recorded_as_a_loss()
     {
         var (passed, passedHere) = await CreateAsync("passed-a");
         var (other, otherHere) = await CreateAsync("passed-b");
@@ -124,14 +124,21 @@ public sealed class MirroredRecordTests(TwoClusters clusters)
         await clusters.WhenCaughtUpAsync("passed");
         Assert.Equal(passed.Digest(4), passedHere.Digest(4));
         Assert.Equal(other.Digest(2), otherHere.Digest(2));
-        var notices = (await TargetAdmin.DescribeMirrorsAsync("passed"))[0].Topics.OrderBy(topic => topic.Name)
-            .Select(topic => topic.Partitions[0].Notice);
-        Assert.Equal(["The source has deleted the offsets 1 to 3 before they were copied.", null], notices);
-
         await clusters.PauseAsync("passed");
-        await Wait.UntilAsync(async () => (await TargetAdmin.DescribeMirrorsAsync("passed"))[0].Topics
-            .All(topic => topic.Partitions is [{ Notice: null }]));
+        await Wait.UntilAsync(async () => (await ListLossesAsync()).Count > 0);
+        var (_, partition, loss) = Assert.Single(await ListLossesAsync());
+        Assert.Equal(
+            ("passed-a", LossKind.SkippedByMirror, 1, 4),
+            (partition.Topic, loss.Kind, loss.FirstOffset, loss.EndOffset));
+
         await TargetAdmin.StopMirrorAsync("passed", deleteTopics: true);
+        await Wait.UntilAsync(async () => (await ListLossesAsync()).Count == 0);
+
+        async Task<List<LossDescription>> ListLossesAsync() =>
+        [
+            .. (await TargetAdmin.DescribeLossesAsync())!
+                .Where(lost => lost.Partition.Topic.StartsWith("passed-", StringComparison.Ordinal)),
+        ];
     }
 
     [Fact]

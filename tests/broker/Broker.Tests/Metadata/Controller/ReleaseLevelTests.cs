@@ -99,7 +99,8 @@ public sealed class ReleaseLevelTests
     [InlineData(4, 4, null)]
     [InlineData(4, 5, "broker 2 runs an earlier version")]
     [InlineData(5, 2, "knows the levels")]
-    [InlineData(5, 6, "knows the levels")]
+    [InlineData(5, 6, "broker 1 runs an earlier version")]
+    [InlineData(5, 7, "knows the levels")]
     public void An_operator_raises_the_level_as_far_as_all_brokers_go(int secondRelease, short level, string? expected)
     {
         var (error, image) = Update(CreateCluster(5, secondRelease), level, Upgrade);
@@ -117,7 +118,9 @@ public sealed class ReleaseLevelTests
             4 => ["milena.mirrors", "milena.listener.limits", "milena.schedules", "milena.key-index"],
             _ => [],
         };
-        var own = release == 5 ? ReleaseFeatures.Registered : [.. names.Select(name => new Feature(name, 0, 1))];
+        var own = release >= 5
+            ? ReleaseFeatures.Registered.Select(feature => feature with { Max = Math.Min(feature.Max, (short)release) })
+            : names.Select(name => new Feature(name, 0, 1));
         return [.. Features.Supported, .. own];
     }
 
@@ -179,7 +182,7 @@ public sealed class ReleaseLevelTests
             "a listener's limit" => SetListenerLimit(image),
             _ => CreateTopic(image, use),
         };
-        var records = ReleaseDecisions.AddLevelRecords(image, decision, Decisions.Context()).Records;
+        var records = ReleaseDecisions.AddLevelRecords(image, decision.Records, Decisions.Context());
         return (error, image.Apply([.. records]));
     }
 

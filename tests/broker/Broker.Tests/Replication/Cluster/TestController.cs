@@ -1,6 +1,8 @@
 using System.Collections.Immutable;
 using Milena.Metadata.Controller;
 using Milena.Metadata.Image;
+using Milena.Metadata.Releases;
+using Milena.Metadata.Snapshots;
 using Milena.Model;
 using Milena.Protocol;
 using Milena.Settings;
@@ -22,6 +24,7 @@ internal sealed class TestController
     private readonly Dictionary<int, Listener> _listeners = [];
     private readonly TestSignal _changes = new();
     private readonly ControllerContext _context;
+    private IReadOnlyList<Feature> _brokerFeatures = Features.Supported;
     private int _quorumEpoch = 1;
 
     /// <param name="keepsEligibleLeaders">
@@ -166,7 +169,7 @@ internal sealed class TestController
             Listeners = [new() { Name = "PLAINTEXT", Host = "memory", Port = (ushort)broker }],
             Features =
             [
-                .. Features.Supported.Select(
+                .. _brokerFeatures.Select(
                     feature => new BrokerRegistrationRequest.Feature
                     {
                         Name = feature.Name, MinSupportedVersion = feature.Min, MaxSupportedVersion = feature.Max
@@ -184,6 +187,22 @@ internal sealed class TestController
             Unfence(broker);
         }
     }
+
+    /// <summary>
+    /// Gives all brokers this release's level. Until then they keep their losses, as in a rolling upgrade.
+    /// </summary>
+    public void FinishUpgrade()
+    {
+        lock (_gate)
+        {
+            _brokerFeatures = [.. Features.Supported, .. ReleaseFeatures.Registered];
+            var ranges = _brokerFeatures.Select(feature => new FeatureRange(feature.Name, feature.Min, feature.Max));
+            Commit([.. Image.Brokers.Values.Select(broker => ImageRecords.Of(broker with { Features = [.. ranges] }))]);
+        }
+    }
+
+    public ReportLossesResponse Report(ReportLossesRequest request) =>
+        Decide<ReportLossesResponse>(_ => LossDecisions.Report(Image, request));
 
     public void RemoveListener(int broker)
     {

@@ -264,6 +264,9 @@ internal sealed class TestNode : IAsyncDisposable
         public Task<AssignReplicasToDirsResponse> AssignAsync(AssignReplicasToDirsRequest request, TimeSpan timeout) =>
             RequestAsync(() => controller.Assign(request));
 
+        public Task<ReportLossesResponse> ReportAsync(ReportLossesRequest request, TimeSpan timeout) =>
+            RequestAsync(() => controller.Report(request));
+
         private async Task<TResponse> RequestAsync<TResponse>(Func<TResponse> ask)
         {
             await network.SimulateLatencyAsync();
