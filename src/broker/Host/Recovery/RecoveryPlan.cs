@@ -57,6 +57,7 @@ internal sealed class RecoveryPlan
             .. LostNodeIds.SelectMany(id => AwaitedSurvivors.EndWait(image, id)),
             .. UpdateLedger(previousVoters).CreateRecords(image),
             SkipProducerIds(),
+            .. RecordLosses(image),
         ]);
         Snapshot = ChooseSnapshotId();
     }
@@ -120,6 +121,24 @@ internal sealed class RecoveryPlan
                from index in Enumerable.Range(0, topic.Partitions.Length)
                select recovery.Recover(topic, index),
         ];
+    }
+
+    private IReadOnlyList<IMessage> RecordLosses(MetadataImage image)
+    {
+        var losses = new ForcedQuorumLosses(image, Source.Metadata.TimestampMs);
+        foreach (var (_, outcome, record) in Partitions)
+        {
+            if (outcome == PartitionOutcome.Empty)
+            {
+                losses.AddEmptyPartition(record);
+            }
+            else if (outcome == PartitionOutcome.OutOfSync)
+            {
+                losses.AddOutOfSyncPartition(record);
+            }
+        }
+
+        return losses.CreateRecords();
     }
 
     /// <summary>No broker runs, so all are fenced. Each registers again when it starts.</summary>

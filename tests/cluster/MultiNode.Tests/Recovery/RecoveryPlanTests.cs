@@ -46,6 +46,26 @@ public sealed class RecoveryPlanTests
         Assert.Contains("Partitions whose replicas may lack records: 1", RecoveryText.Describe(plan));
     }
 
+    [Theory]
+    [InlineData(true, 1, null)]
+    [InlineData(true, 2, "known to have been in sync")]
+    [InlineData(false, 1, "without any of its replicas")]
+    public void What_a_partition_may_lack_is_recorded_as_a_loss(bool hasLog, int inSyncReplica, string? reason)
+    {
+        var survivor = Enumerable.Range(1, 4)
+            .Select(id => new RegisterBrokerRecord
+            {
+                BrokerId = id,
+                Features = [new() { Name = "milena.version", MaxSupportedVersion = 6 }],
+            })
+            .Aggregate(Create(1, [inSyncReplica], logs: hasLog ? [CreateLog(5, 100)] : []), AddRecord);
+
+        var losses = new RecoveryPlan([survivor], forgetsLostNodes: false).Image.ListLosses().ToList();
+
+        Assert.Equal(reason is null ? 0 : 1, losses.Count);
+        Assert.All(losses, loss => Assert.EndsWith(reason, loss.Reason));
+    }
+
     [Fact]
     public void Every_earlier_producer_id_is_retired()
     {
