@@ -3,6 +3,9 @@ namespace Milena.Storage;
 // Ends the log at a bad batch, and keeps what may be the last copy of later records.
 internal sealed partial class LogLoader
 {
+    /// <summary>Whether an acknowledgement waits for the disk. A crash then tears only unacknowledged writes.</summary>
+    private bool AcknowledgesOnlySynced => settings.FlushMessages == 1;
+
     private bool MayBeCommitted(long offset)
     {
         if (!recovery.IsReplica)
@@ -10,16 +13,58 @@ internal sealed partial class LogLoader
             return false;
         }
 
-        // The checkpoints lag by seconds. If every record is synced, later records may have been acknowledged as
-        // durable too.
-        var syncsEveryRecord = settings.FlushMessages == 1;
-        return syncsEveryRecord || offset < Math.Max(recovery.HighWatermark, recovery.RecoveryPoint);
+        // The checkpoints lag by seconds, so later records may have been acknowledged as durable too.
+        return AcknowledgesOnlySynced || offset < Math.Max(recovery.HighWatermark, recovery.RecoveryPoint);
     }
 
     /// <summary>
-    /// Notes and saves intact batches after the reader's fault. They may have been acknowledged, and be the last copy.
+    /// Notes a bad batch that was written whole, and has changed since. It may have been acknowledged.
     /// </summary>
-    private void KeepBatchesAfterTornWrite(Segment segment, BatchReader reader)
+    /// <returns>False if the reader's fault is an unfinished write.</returns>
+    private bool TryNoteChangedBatch(Segment segment, BatchReader reader, bool hasLaterBatches, DamagedRange damage)
+    {
+        var hasBytes = damage.Position < reader.PaddingStart;
+        if (!IsRestartedReplica || !hasBytes || TornWrites.IsAt(segment, damage.Position, hasLaterBatches, settings))
+        {
+            return false;
+        }
+
+        NoteSuspectCut(damage.From, damage.Reason);
+        return true;
+    }
+
+    /// <summary>
+    /// Notes intact batches after an unfinished write. They were acknowledged only if that does not wait for the disk.
+    /// </summary>
+    private void NoteLaterBatches(long offset, string reason)
+    {
+        _report = _report with { HasCutLaterBatches = true };
+        if (IsRestartedReplica && !AcknowledgesOnlySynced)
+        {
+            NoteSuspectCut(offset, reason);
+        }
+    }
+
+    /// <summary>Call it before the cut, which leaves no trace for the next start.</summary>
+    private void NoteSuspectCut(long offset, string reason)
+    {
+        if (_report.SuspectCut?.Offset <= offset)
+        {
+            return;
+        }
+
+        var cut = new SuspectCut(offset, reason);
+        _report = _report with { SuspectCut = cut };
+        if (!cut.TryWrite(_disk, folder))
+        {
+            StorageEvents.SuspectCutNotStored(environment.Logger, folder, offset);
+        }
+    }
+
+    /// <summary>
+    /// Notes and saves a changed batch at the reader's fault, and intact ones after it. They may be the last copy.
+    /// </summary>
+    private void KeepBatchesFromFault(Segment segment, BatchReader reader)
     {
         if (!IsRestartedReplica)
         {
@@ -28,13 +73,29 @@ internal sealed partial class LogLoader
 
         var unusedStart = UnusedSpace.FindStart(segment, reader.NextPosition, settings);
         var damage = reader.SkipDamage(searchEnd: unusedStart);
-        if (damage.ResumePosition == segment.Size)
+        var hasLaterBatches = damage.ResumePosition < segment.Size;
+        var isChanged = TryNoteChangedBatch(segment, reader, hasLaterBatches, damage);
+        if (hasLaterBatches)
+        {
+            NoteLaterBatches(damage.From, damage.Reason);
+        }
+        else if (!isChanged)
         {
             return;
         }
 
-        _report = _report with { HasCutLaterBatches = true };
-        var end = unusedStart < segment.Size ? FindEndOfBatches(reader, segment, unusedStart) : segment.Size;
+        var end = unusedStart;
+        if (hasLaterBatches && unusedStart < segment.Size)
+        {
+            end = FindEndOfBatches(reader, segment, unusedStart);
+        }
+
+        SaveTailIfSpaceAllows(segment, damage, end);
+    }
+
+    /// <summary>For batches that no acknowledgement has called durable. A full disk must not stop the start.</summary>
+    private void SaveTailIfSpaceAllows(Segment segment, DamagedRange damage, int end)
+    {
         if (!DamagedFiles.TrySaveTornTail(_disk, segment, damage.Position, end, damage.From))
         {
             StorageEvents.CutBatchesNotKept(environment.Logger, segment.Path);
@@ -106,7 +167,7 @@ internal sealed partial class LogLoader
         var segmentsWithBatches = laterSegments.FindAll(HasIntactBatch);
         if (segmentsWithBatches.Count > 0)
         {
-            _report = _report with { HasCutLaterBatches = true };
+            NoteLaterBatches(logEndOffset, _report.CutReason ?? "a gap between segments");
         }
 
         if (mayBeCommitted)
@@ -116,9 +177,9 @@ internal sealed partial class LogLoader
         }
         else
         {
-            // Unused space would count toward the limit for kept files.
+            // Unused space would fill the disk.
             segmentsWithBatches.ForEach(segment => UnusedSpace.Trim(segment, minSize: 0, settings));
-            DeleteSegmentsAfter(index, SelectSegmentsThatFit(segmentsWithBatches));
+            DeleteSegmentsAfter(index, keptSegments: [.. segmentsWithBatches]);
         }
     }
 
@@ -133,25 +194,6 @@ internal sealed partial class LogLoader
 
         var unusedStart = UnusedSpace.FindStart(segment, position: 0, settings);
         return reader.SkipDamage(searchEnd: unusedStart).ResumePosition < segment.Size;
-    }
-
-    private HashSet<Segment> SelectSegmentsThatFit(List<Segment> candidates)
-    {
-        var selected = new HashSet<Segment>();
-        var bytesLeft = DamagedFiles.GetSpaceForTornWrites(_disk, folder);
-        foreach (var segment in candidates)
-        {
-            if (segment.Size > bytesLeft)
-            {
-                StorageEvents.CutBatchesNotKept(environment.Logger, segment.Path);
-                continue;
-            }
-
-            selected.Add(segment);
-            bytesLeft -= segment.Size;
-        }
-
-        return selected;
     }
 
     /// <param name="keptSegments">The segments whose files remain as <c>*.log.damaged</c>.</param>

@@ -272,20 +272,27 @@ internal sealed class RepairScheduler(
     private void MarkComplete()
     {
         _mayBeBehindStore = false;
-        replica.Log.MarkComplete();
+        var log = replica.Log;
+        if (log is { MayBeIncomplete: true, Recovery.SuspectCut: not null })
+        {
+            role.RunDiskOperation(
+                "the log cannot forget its cut", () => host.LogDirectories.Of(log).ForgetSuspectCut(log));
+        }
+
+        log.MarkComplete();
     }
 
     private void ReportBatchesCutByRecovery()
     {
         var log = replica.Log;
-        if (log.Recovery is not { HasCutLaterBatches: true, CutAtOffset: { } offset } recovery)
+        if (log is not { MayBeIncomplete: true, Recovery.SuspectCut: { } cut })
         {
             return;
         }
 
-        var reason = $"after a crash, the log was cut at {recovery.CutReason}, and files named *.log.damaged in "
-            + $"{log.Folder} may hold the batches that followed{ReplicaRepairs.DescribeOpenTransactions(log)}";
-        host.Repairs.OnTailLost(replica, offset, reason);
+        var reason = $"after a crash, the log was cut at {cut.Reason}, and files named *.log.damaged in "
+            + $"{log.Folder} hold what followed{ReplicaRepairs.DescribeOpenTransactions(log)}";
+        host.Repairs.OnTailLost(replica, cut.Offset, reason);
     }
 
     /// <summary>

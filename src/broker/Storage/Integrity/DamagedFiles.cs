@@ -4,23 +4,15 @@ namespace Milena.Storage;
 
 /// <summary>
 /// Manages the <c>{offset}.log.damaged</c> files. They preserve discarded bytes that may still contain intact records.
-/// The broker never reads them.
+/// The broker never reads them, and deletes them only with their replica.
 /// </summary>
 internal static class DamagedFiles
 {
     private const string Suffix = LogFiles.LogSuffix + LogFiles.DamagedSuffix;
     private const int ChunkBytes = 1 << 20;
-    private const int MaxOptionalBytes = 256 << 20;
 
-    /// <summary>
-    /// How many more bytes recovery may keep of records that no checkpoint covers. The folder's earlier files count,
-    /// because any power cut can add some, and retention may never pass them.
-    /// </summary>
-    public static long GetSpaceForTornWrites(IDisk disk, string folder)
-    {
-        var keptBytes = disk.Files(folder).Where(path => LogFiles.TryParse(path, Suffix, out _)).Sum(disk.FileLength);
-        return GetSpaceForOptionalCopy(disk, folder) - keptBytes;
-    }
+    /// <summary>ENOSPC, which counts as a <see cref="Shortage"/> on every system.</summary>
+    private const int NoSpaceError = 28;
 
     /// <summary>Copies a segment from a position on, and makes the copy durable.</summary>
     /// <param name="offset">The first offset that belongs at the position.</param>
@@ -28,87 +20,67 @@ internal static class DamagedFiles
         CopyRange(disk, segment, position, segment.Size, FindUnusedPath(disk, segment.Folder, offset));
 
     /// <summary>Copies a segment from a torn write up to the position <paramref name="end"/>.</summary>
-    /// <returns>False if the copy would be too large, or a shortage has prevented it. No file is left then.</returns>
-    public static bool TrySaveTornTail(IDisk disk, Segment segment, int position, int end, long offset) =>
-        TryWriteFiles(disk, paths =>
+    /// <returns>False if a shortage has prevented it. No file is left then.</returns>
+    public static bool TrySaveTornTail(IDisk disk, Segment segment, int position, int end, long offset)
+    {
+        try
         {
-            if (end - position > GetSpaceForTornWrites(disk, segment.Folder))
+            WriteAllOrNothing(disk, segment.Folder, end - position, paths =>
             {
-                return false;
-            }
-
-            paths.Add(FindUnusedPath(disk, segment.Folder, offset));
-            CopyRange(disk, segment, position, end, paths[^1]);
+                paths.Add(FindUnusedPath(disk, segment.Folder, offset));
+                CopyRange(disk, segment, position, end, paths[^1]);
+            });
             return true;
-        });
+        }
+        catch (Exception error) when (error.IsShortage())
+        {
+            return false;
+        }
+    }
 
     /// <summary>Copies consecutive segments, from the batch on that holds an offset.</summary>
-    /// <returns>False if the copy would be too large, or a shortage has prevented it. No file is left then.</returns>
-    public static bool TrySaveCopyFrom(IDisk disk, Segment[] segments, long offset) => TryWriteFiles(disk, paths =>
+    /// <exception cref="IOException">The copy has failed. After a shortage, no file is left.</exception>
+    public static void SaveCopyFrom(IDisk disk, Segment[] segments, long offset)
     {
         var first = segments[0];
         first.TryLocate(offset, first.Size, out var position, out _);
         var bytes = segments.Sum(segment => (long)segment.Size) - position;
-        if (bytes > GetSpaceForOptionalCopy(disk, first.Folder))
+        WriteAllOrNothing(disk, first.Folder, bytes, paths =>
         {
-            return false;
-        }
-
-        paths.Add(FindUnusedPath(disk, first.Folder, offset));
-        CopyRange(disk, first, position, first.Size, paths[^1]);
-        foreach (var segment in segments.Skip(1).Where(segment => segment.Size > 0))
-        {
-            paths.Add(FindUnusedPath(disk, segment.Folder, segment.BaseOffset));
-            CopyRange(disk, segment, position: 0, segment.Size, paths[^1]);
-        }
-
-        disk.SyncFolder(first.Folder);
-        return true;
-    });
+            paths.Add(FindUnusedPath(disk, first.Folder, offset));
+            CopyRange(disk, first, position, first.Size, paths[^1]);
+            foreach (var segment in segments.Skip(1).Where(segment => segment.Size > 0))
+            {
+                paths.Add(FindUnusedPath(disk, segment.Folder, segment.BaseOffset));
+                CopyRange(disk, segment, position: 0, segment.Size, paths[^1]);
+            }
+        });
+    }
 
     /// <summary>Renames a whole segment's file. The caller deletes its indexes.</summary>
     public static void SetSegmentAside(IDisk disk, Segment segment) =>
         disk.MoveFile(segment.Path, FindUnusedPath(disk, segment.Folder, segment.BaseOffset));
 
-    /// <summary>
-    /// Deletes the files below the log's first segment, because retention would have deleted their records.
-    /// </summary>
-    public static void DeleteBelow(IDisk disk, string folder, long offset)
-    {
-        foreach (var path in disk.Files(folder))
-        {
-            if (LogFiles.TryParse(path, Suffix, out var fileOffset) && fileOffset < offset)
-            {
-                disk.DeleteFile(path);
-            }
-        }
-    }
-
-    /// <summary>A copy that the log can do without may take 256 MiB, and at most a tenth of the free space.</summary>
-    private static long GetSpaceForOptionalCopy(IDisk disk, string folder)
-    {
-        var (total, usable) = disk.Space(folder);
-        // Some network file systems report no size.
-        return total == 0 ? MaxOptionalBytes : Math.Min(MaxOptionalBytes, usable / 10);
-    }
-
     /// <param name="write">Adds each path to the list before it creates the file.</param>
-    /// <returns>The function's result. False after a shortage, and the listed files are then deleted.</returns>
-    private static bool TryWriteFiles(IDisk disk, Func<List<string>, bool> write)
+    private static void WriteAllOrNothing(IDisk disk, string folder, long bytes, Action<List<string>> write)
     {
+        // A copy that cannot fit must not fill the disk. Some network file systems report no size.
+        var (totalBytes, usableBytes) = disk.Space(folder);
+        if (totalBytes > 0 && bytes > usableBytes)
+        {
+            throw new IOException($"A copy of cut records in '{folder}' needs {bytes} free bytes.", NoSpaceError);
+        }
+
         var paths = new List<string>();
         try
         {
-            return write(paths);
+            write(paths);
+            disk.SyncFolder(folder);
         }
         catch (Exception error) when (error.IsShortage())
         {
-            foreach (var path in paths.Where(disk.FileExists))
-            {
-                disk.DeleteFile(path);
-            }
-
-            return false;
+            paths.ForEach(disk.DeleteFile);
+            throw;
         }
     }
 
