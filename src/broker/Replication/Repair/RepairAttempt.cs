@@ -573,8 +573,28 @@ internal sealed class RepairAttempt(
     private async Task<bool> TryChangeLogAsync(Action<Log> change, int? takeoverEpoch = null)
     {
         var reply = new TaskCompletionSource<bool>(TaskCreationOptions.RunContinuationsAsynchronously);
-        replica.Actor.Tell(new ReplicaActor.ChangeLog(_log, change, takeoverEpoch, reply), ActorRefs.NoSender);
+        var gate = new Lock();
+        var isAbandoned = false;
+        var message = new ReplicaActor.ChangeLog(_log, ChangeUnlessAbandoned, takeoverEpoch, reply);
+        replica.Actor.Tell(message, ActorRefs.NoSender);
         await Task.WhenAny(reply.Task, replica.Ended).ConfigureAwait(false);
+        // A change can outlast its actor, and the caller disposes what the change uses.
+        lock (gate)
+        {
+            isAbandoned = true;
+        }
+
         return reply.Task.IsCompleted && await reply.Task.ConfigureAwait(false);
+
+        void ChangeUnlessAbandoned(Log log)
+        {
+            lock (gate)
+            {
+                if (!isAbandoned)
+                {
+                    change(log);
+                }
+            }
+        }
     }
 }
