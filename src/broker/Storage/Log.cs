@@ -82,8 +82,7 @@ public sealed partial class Log : IDisposable
         _timestamps = new TimestampSearch(folder, Segments, _offsets, LeaderEpochs, DamageDetector);
         _appender = new LogAppender(folder, Segments, _offsets, LeaderEpochs, _producers, _reader, _flushPolicy);
         _truncator = new LogTruncator(folder, Segments, _offsets, LeaderEpochs, _producers, _flusher, Compaction);
-        _retention = new LogRetention(
-            folder, Segments, _offsets, LeaderEpochs, _producers, _flusher, _appender, recovery.IsReplica);
+        _retention = new LogRetention(folder, Segments, _offsets, LeaderEpochs, _producers, _flusher, _appender);
         _repair = new SegmentRepair(folder, Segments, _offsets, LeaderEpochs, _producers, _flusher, Compaction);
 
         // Apply the high watermark now. It may not move until the next append, and READ_COMMITTED consumers would wait
@@ -584,8 +583,8 @@ public sealed partial class Log : IDisposable
     /// Saves the records that a truncation to the offset would drop, in files named <c>*.log.damaged</c>. Blocks on the
     /// disk.
     /// </summary>
-    /// <returns>False if they are too many, or the disk lacks the space.</returns>
-    public bool TrySaveCopyFrom(long offset) => _truncator.TrySaveCopyFrom(offset);
+    /// <exception cref="LogIOException">The copy has failed, for example for lack of space.</exception>
+    public void SaveCopyFrom(long offset) => _truncator.SaveCopyFrom(offset);
 
     /// <summary>
     /// Drops all records and continues at <paramref name="offset"/>. Used by a follower whose log is outside its

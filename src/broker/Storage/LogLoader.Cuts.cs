@@ -3,9 +3,6 @@ namespace Milena.Storage;
 // Ends the log at a bad batch, and keeps what may be the last copy of later records.
 internal sealed partial class LogLoader
 {
-    /// <summary>Whether an acknowledgement waits for the disk. A crash then tears only unacknowledged writes.</summary>
-    private bool AcknowledgesOnlySynced => settings.FlushMessages == 1;
-
     private bool MayBeCommitted(long offset)
     {
         if (!recovery.IsReplica)
@@ -14,7 +11,7 @@ internal sealed partial class LogLoader
         }
 
         // The checkpoints lag by seconds, so later records may have been acknowledged as durable too.
-        return AcknowledgesOnlySynced || offset < Math.Max(recovery.HighWatermark, recovery.RecoveryPoint);
+        return settings.SyncsEveryRecord || offset < Math.Max(recovery.HighWatermark, recovery.RecoveryPoint);
     }
 
     /// <summary>
@@ -39,7 +36,7 @@ internal sealed partial class LogLoader
     private void NoteLaterBatches(long offset, string reason)
     {
         _report = _report with { HasCutLaterBatches = true };
-        if (IsRestartedReplica && !AcknowledgesOnlySynced)
+        if (IsRestartedReplica && !settings.SyncsEveryRecord)
         {
             NoteSuspectCut(offset, reason);
         }

@@ -150,7 +150,7 @@ internal sealed partial class LogLoader
             var isTornWrite = !MayBeCommitted(endOffset) && endOffset >= DurableOffset;
             if (isTornWrite)
             {
-                KeepBatchesAfterTornWrite(segment, reader);
+                KeepBatchesFromFault(segment, reader);
                 TruncateSegment(segment, position, endOffset, fault);
                 return false;
             }
@@ -163,11 +163,21 @@ internal sealed partial class LogLoader
             }
 
             var cutsIntactBatches = damage.ResumePosition < segment.Size;
-            _report = _report with { HasCutLaterBatches = cutsIntactBatches };
+            var isChanged = TryNoteChangedBatch(segment, reader, cutsIntactBatches, damage);
+            if (cutsIntactBatches)
+            {
+                NoteLaterBatches(damage.From, damage.Reason);
+            }
+
             var cutsDurableBytes = endOffset < DurableOffset && position < segment.Size;
-            if (cutsIntactBatches || cutsDurableBytes)
+            if (isChanged || cutsDurableBytes || (cutsIntactBatches && endOffset < recovery.HighWatermark))
             {
                 CopyTailToDamagedFile(segment, position, endOffset);
+            }
+            else if (cutsIntactBatches)
+            {
+                UnusedSpace.Trim(segment, minSize: position, settings);
+                SaveTailIfSpaceAllows(segment, damage, segment.Size);
             }
 
             TruncateSegment(segment, position, endOffset, fault);

@@ -56,6 +56,7 @@ internal sealed partial class LogLoader(
         _disk.CreateFolder(folder);
         var files = FolderRecovery.Run(_disk, folder);
         _hadSnapshots = files.Any(path => path.EndsWith(LogFiles.SnapshotSuffix, StringComparison.Ordinal));
+        _report = _report with { SuspectCut = SuspectCut.Find(_disk, files) };
         ReadEpochsAndSummary();
         var areEpochsIntact = _summary?.EpochsChecksum == _epochs.Checksum;
 

@@ -93,6 +93,10 @@ public sealed record RecoveryReport
 
     /// <summary>Whether a replica had further batches after the bad one, so that more than a write is lost.</summary>
     public bool HasCutLaterBatches { get; init; }
+
+    /// <summary>From this or an earlier recovery, until <see cref="LogDirectory.ForgetSuspectCut"/>.</summary>
+    public SuspectCut? SuspectCut { get; init; }
+
     public int SegmentsDeleted { get; init; }
     public int IndexesRebuilt { get; init; }
 

@@ -3,7 +3,6 @@ using Milena.Model;
 namespace Milena.Storage;
 
 /// <summary>Removes the oldest records of a log, by its retention settings or on request.</summary>
-/// <param name="isReplica"><inheritdoc cref="LogRecovery.IsReplica"/></param>
 internal sealed class LogRetention(
     LogFolder folder,
     LogSegments segments,
@@ -11,8 +10,7 @@ internal sealed class LogRetention(
     LeaderEpochs epochs,
     LogProducers producers,
     LogFlusher flusher,
-    LogAppender appender,
-    bool isReplica)
+    LogAppender appender)
 {
     public ErrorCode AdvanceStart(long offset)
     {
@@ -123,11 +121,6 @@ internal sealed class LogRetention(
             folder.Disk.DeleteFile(folder.SnapshotPath(segment.BaseOffset));
         }
         var firstBaseOffset = segments.All[0].BaseOffset;
-        if (removedSegments.Length > 0 && isReplica)
-        {
-            DamagedFiles.DeleteBelow(folder.Disk, folder.FullPath, firstBaseOffset);
-        }
-
         producers.States.OnLogStart(offset);
         producers.PublishFirstUnstableOffset();
 

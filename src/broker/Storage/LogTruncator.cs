@@ -50,9 +50,12 @@ internal sealed class LogTruncator(
         return true;
     }
 
-    /// <inheritdoc cref="Log.TrySaveCopyFrom"/>
-    public bool TrySaveCopyFrom(long offset) =>
-        ReadSegmentsFrom(offset, affected => DamagedFiles.TrySaveCopyFrom(folder.Disk, affected, offset));
+    /// <inheritdoc cref="Log.SaveCopyFrom"/>
+    public void SaveCopyFrom(long offset) => ReadSegmentsFrom(offset, affected =>
+    {
+        DamagedFiles.SaveCopyFrom(folder.Disk, affected, offset);
+        return true;
+    });
 
     /// <inheritdoc cref="Log.HasGapBelow"/>
     public bool HasGapBelow(long offset)

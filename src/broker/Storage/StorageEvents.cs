@@ -77,6 +77,12 @@ internal static partial class StorageEvents
         17, LogLevel.Warning, "{Path}: the batches after a torn write are not kept, for lack of space or resources")]
     public static partial void CutBatchesNotKept(ILogger logger, string path);
 
-    [LoggerMessage(30, LogLevel.Debug, "{TopicPartition}: the log cannot use the journal now: {Reason}")]
+    [LoggerMessage(18, LogLevel.Debug, "{TopicPartition}: the log cannot use the journal now: {Reason}")]
     public static partial void JournalNotJoined(ILogger logger, TopicPartition topicPartition, string reason);
+
+    [LoggerMessage(
+        19,
+        LogLevel.Warning,
+        "{Folder}: the cut at offset {Offset} may lose acknowledged records, and a shortage keeps that from the disk")]
+    public static partial void SuspectCutNotStored(ILogger logger, string folder, long offset);
 }

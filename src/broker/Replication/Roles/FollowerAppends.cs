@@ -351,10 +351,10 @@ internal sealed class FollowerAppends(
     private void SaveAndReportLoss(long offset, int leaderEpoch)
     {
         var log = replica.Log;
-        var copy = log.TrySaveCopyFrom(offset)
-            ? $"files named *.log.damaged in {log.Folder} hold them"
-            : "there was no space for a copy";
+        // Without space for the copy, the follower keeps the records, and stays out of sync.
+        log.SaveCopyFrom(offset);
         var cut = $"it cut the offsets up to {log.LogEndOffset - 1}, which the leader of epoch {leaderEpoch} lacks";
+        var copy = $"files named *.log.damaged in {log.Folder} hold them";
         host.Repairs.OnCommittedRecordsCut(replica, offset, $"{cut}; {copy}");
     }
 

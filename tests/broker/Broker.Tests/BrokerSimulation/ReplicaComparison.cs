@@ -74,6 +74,11 @@ internal static class ReplicaComparison
             {
                 throw new ViolationException($"{broker.Process} reports {damage}.");
             }
+
+            if (broker.Replicas.Metadata.Current.Losses.All.FirstOrDefault() is { } loss)
+            {
+                throw new ViolationException($"The metadata of {broker.Process} has {loss}.");
+            }
         }
     }
 
