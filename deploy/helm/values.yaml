@@ -7,6 +7,9 @@ image:
 # Three nodes keep three replicas of each partition, and serve clients while one is away.
 nodes: 3
 
+# Lets several nodes run on one machine, as a trial on a single machine needs. That machine can then take all replicas of a partition with it.
+sharedMachines: false
+
 storage:
   size: 100Gi
   # Empty for the cluster's default class.
@@ -18,9 +21,6 @@ resources:
 
 # Settings of Kafka's brokers and of the node, as on the command line with --set.
 settings:
-  default.replication.factor: "3"
-  min.insync.replicas: "2"
-  offsets.topic.replication.factor: "3"
   milena.log-format: json
   # In production, run the services in a child process. It takes half of the heap, so double the memory of a cluster that already runs.
   # milena.services.child-process: "true"

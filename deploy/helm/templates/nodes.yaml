@@ -31,12 +31,26 @@ spec:
       securityContext: { runAsNonRoot: true, runAsUser: 1654, runAsGroup: 1654, fsGroup: 1654, seccompProfile: { type: RuntimeDefault } }
       affinity:
         podAntiAffinity:
+          {{- if .Values.sharedMachines }}
           preferredDuringSchedulingIgnoredDuringExecution:
             - weight: 100
               podAffinityTerm:
                 topologyKey: kubernetes.io/hostname
                 labelSelector:
                   matchLabels: { app.kubernetes.io/name: milena, app.kubernetes.io/instance: {{ .Release.Name }} }
+          {{- else }}
+          requiredDuringSchedulingIgnoredDuringExecution:
+            - topologyKey: kubernetes.io/hostname
+              labelSelector:
+                matchLabels: { app.kubernetes.io/name: milena, app.kubernetes.io/instance: {{ .Release.Name }} }
+          {{- end }}
+      # Only a preference, because machines without a zone would otherwise take no pod.
+      topologySpreadConstraints:
+        - topologyKey: topology.kubernetes.io/zone
+          maxSkew: 1
+          whenUnsatisfiable: ScheduleAnyway
+          labelSelector:
+            matchLabels: { app.kubernetes.io/name: milena, app.kubernetes.io/instance: {{ .Release.Name }} }
       containers:
         - name: milena
           image: "{{ .Values.image.repository }}:{{ .Values.image.tag | default "latest" }}"
@@ -59,6 +73,9 @@ spec:
               {{- if $external.type }},EXTERNAL://0.0.0.0:{{ $external.port }}{{ end }}"
               --set "advertised.listeners={{ .Values.listener.protocol }}://$HOSTNAME.{{ $nodes }}.{{ .Release.Namespace }}.svc:{{ .Values.listener.port }}
               {{- if $external.type }},EXTERNAL://${outside[${HOSTNAME##*-}]}{{ end }}"
+              {{- if not (hasKey .Values.settings "broker.rack") }}
+              ${ZONE:+"--set=broker.rack=$ZONE"}
+              {{- end }}
               "$@"
             - milena
           args:
@@ -80,6 +97,8 @@ spec:
           envFrom: [{ secretRef: { name: {{ quote . }} } }]
           {{- end }}
           env:
+            # Kubernetes copies the machine's zone to the pod. Where it does not, the variable is empty.
+            - { name: ZONE, valueFrom: { fieldRef: { fieldPath: "metadata.labels['topology.kubernetes.io/zone']" } } }
             {{- if eq $external.type "NodePort" }}
             - { name: MACHINE, valueFrom: { fieldRef: { fieldPath: status.hostIP } } }
             {{- end }}

@@ -31,6 +31,19 @@ public sealed class HelmTests
         Assert.Contains(reason, helm.Text, StringComparison.Ordinal);
     }
 
+    [SkippableTheory]
+    [InlineData("nodes=3", "requiredDuringScheduling", "preferredDuringScheduling")]
+    [InlineData("sharedMachines=true", "preferredDuringScheduling", "requiredDuringScheduling")]
+    [InlineData("settings.broker\\.rack=a", "--set=broker.rack=a", "broker.rack=$ZONE")]
+    public void Nodes_get_machines_and_racks_of_their_own_unless_the_values_say_otherwise(
+        string values, string present, string absent)
+    {
+        DeploymentTools.SkipIfMissing("helm");
+        var rendered = Clients.Run("helm", [], ["template", "streams", Chart, "--set", values]);
+        Assert.Contains(present, rendered, StringComparison.Ordinal);
+        Assert.DoesNotContain(absent, rendered, StringComparison.Ordinal);
+    }
+
     [SkippableFact]
     public void Settings_reach_the_node_as_they_were_written_and_each_node_advertises_its_load_balancer()
     {
@@ -177,9 +190,12 @@ public sealed class HelmTests
             ],
             Variables = container["env"]!.AsArray().ToDictionary(
                 variable => (string)variable!["name"]!,
-                variable => (string?)variable!["valueFrom"]?["fieldRef"]?["fieldPath"] == "status.hostIP"
-                    ? ContainerHost.Address
-                    : (string)variable["value"]!),
+                variable => (string?)variable!["valueFrom"]?["fieldRef"]?["fieldPath"] switch
+                {
+                    "status.hostIP" => ContainerHost.Address,
+                    "metadata.labels['topology.kubernetes.io/zone']" => $"zone-of-{name}",
+                    _ => (string)variable["value"]!,
+                }),
             Mounts = [host.Volume(name, (string)container["volumeMounts"]![0]!["mountPath"]!)],
         };
     }
