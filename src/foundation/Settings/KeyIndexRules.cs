@@ -16,7 +16,8 @@ public static class KeyIndexRules
 
     /// <summary>
     /// What a topic with a key index gets in place of the brokers' defaults, so that a key's history stays whole. The
-    /// controller stores these as the topic's own settings, which older brokers, backups and mirrors understand.
+    /// controller also stores these with a new topic, so that they hold on brokers that are not upgraded yet, and if
+    /// the index is turned off.
     /// </summary>
     public static IReadOnlyDictionary<string, string> Defaults { get; } = new Dictionary<string, string>
     {

@@ -3,8 +3,8 @@ using Milena.Model;
 namespace Milena.Operations.Diagnostics;
 
 /// <summary>
-/// Finds topics with a key index whose retention deletes records. A limit that the topic sets itself is probably
-/// intended, and is only a notice.
+/// Finds topics with a key index whose retention deletes records. Such a topic inherits no limit, so its own is
+/// probably intended.
 /// </summary>
 internal sealed class ExpiringKeyHistories : ICheck
 {
@@ -21,10 +21,9 @@ internal sealed class ExpiringKeyHistories : ICheck
     private static Finding CreateFinding(TopicFacts topic, string[] limits)
     {
         var name = topic.Topic.Name;
-        var isInherited = limits.Except(topic.OwnSettings).Any();
         var values = string.Join(", ", limits.Select(limit => $"{limit}={topic.Settings[limit]}"));
         return new Finding(
-            isInherited ? Danger.Warning : Danger.Notice,
+            Danger.Notice,
             $"The topic {name} has a key index, and deletes old records ({values}). A key's history then lacks them.",
             $"To keep them: milena config set topic {Checks.QuoteForShell(name)} retention.ms=-1 retention.bytes=-1")
         {

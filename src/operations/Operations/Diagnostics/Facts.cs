@@ -284,9 +284,6 @@ public sealed record DirectoryFacts(
 
 public sealed record TopicFacts(TopicDescription Topic, IReadOnlyDictionary<string, string> Settings)
 {
-    /// <summary>The names of the settings that the topic does not inherit from the brokers.</summary>
-    internal IReadOnlyList<string> OwnSettings { get; init; } = [];
-
     /// <summary>The replication factor.</summary>
     public int Replicas => Topic.Partitions.Select(partition => partition.Replicas.Count).DefaultIfEmpty().Max();
 

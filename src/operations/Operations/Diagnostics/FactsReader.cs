@@ -166,11 +166,8 @@ public sealed class FactsReader(MilenaClient client, SecurityOptions? security, 
         return values;
     }
 
-    private static TopicFacts AddSettings(TopicFacts topic, IReadOnlyDictionary<string, ConfigEntry>? settings)
-    {
-        var own = (settings?.Values ?? []).Where(setting => setting.Source == ConfigSource.Topic);
-        return topic with { Settings = GetSettingValues(settings), OwnSettings = [.. own.Select(entry => entry.Name)] };
-    }
+    private static TopicFacts AddSettings(TopicFacts topic, IReadOnlyDictionary<string, ConfigEntry>? settings) =>
+        topic with { Settings = GetSettingValues(settings) };
 
     private static Dictionary<string, string> GetSettingValues(IReadOnlyDictionary<string, ConfigEntry>? settings) =>
         (settings?.Values ?? [])

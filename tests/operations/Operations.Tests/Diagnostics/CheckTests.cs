@@ -224,14 +224,14 @@ public sealed class CheckTests
             Topics(Topic(settings: ("unclean.leader.election.enable", "false"))));
         var indexed = ("milena.key.index", "true");
         AssertFinding<ExpiringKeyHistories>(
-            Danger.Warning,
+            Danger.Notice,
             "retention.ms=604800000",
             Topics(Topic(settings: [indexed, ("retention.ms", "604800000")])),
             Topics(Topic(settings: [indexed, ("retention.ms", "-1")])));
         AssertFinding<ExpiringKeyHistories>(
             Danger.Notice,
             "retention.bytes=5",
-            Topics(Topic(settings: [indexed, ("retention.bytes", "5")]) with { OwnSettings = ["retention.bytes"] }),
+            Topics(Topic(settings: [indexed, ("retention.bytes", "5")])),
             Topics(Topic(settings: [indexed, ("retention.bytes", "5"), ("cleanup.policy", "compact")])));
         var creates = ("auto.create.topics.enable", "true");
         var rules = ("authorizer.class.name", "Standard");
