@@ -135,6 +135,15 @@ public static class PartitionAdministration
         public async Task<Results<TopicPartition>> ReassignPartitionsAsync(
             IReadOnlyDictionary<TopicPartition, IReadOnlyList<int>?> replicas,
             CancellationToken cancellation = default) =>
+            await admin.RequestReassignmentsAsync(replicas, mayChangeFactor: true, cancellation).ConfigureAwait(false);
+
+        /// <param name="mayChangeFactor">
+        /// If false, a move to another number of replicas fails with <see cref="ErrorCode.InvalidReplicationFactor"/>.
+        /// </param>
+        internal async Task<Results<TopicPartition>> RequestReassignmentsAsync(
+            IReadOnlyDictionary<TopicPartition, IReadOnlyList<int>?> replicas,
+            bool mayChangeFactor,
+            CancellationToken cancellation) =>
             await admin.Calls.ForEachAsync<TopicPartition, bool>(
                 "reassign",
                 replicas.Keys,
@@ -145,6 +154,7 @@ public static class PartitionAdministration
                     var response = await request.RequestAsync(new AlterPartitionReassignmentsRequest
                     {
                         TimeoutMs = request.TimeoutMs,
+                        AllowReplicationFactorChange = mayChangeFactor,
                         Topics = [.. topics.Select(topic => ToReassignableTopic(topic, replicas))],
                     }).ConfigureAwait(false);
                     if (!request.CheckTopLevelSuccess(response.ErrorCode, response.ErrorMessage))

@@ -33,7 +33,8 @@ internal sealed record PartitionLayout(TopicPartition Name, IReadOnlyList<int> R
 
     public IReadOnlyList<int> Removing { get; init; } = [];
 
-    public int MinInSync { get; init; } = 1;
+    /// <summary>Null if <c>min.insync.replicas</c> is not set, and so follows the number of replicas.</summary>
+    public int? MinInSync { get; init; }
 
     /// <summary>The size of its largest replica.</summary>
     public long Bytes { get; init; }

@@ -19,7 +19,11 @@ internal interface INodeChange
 internal abstract record NodeStep(string Message)
 {
     public sealed record Move(string Message, IReadOnlyDictionary<TopicPartition, IReadOnlyList<int>> Replicas)
-        : NodeStep(Message);
+        : NodeStep(Message)
+    {
+        /// <summary>The partitions that are meant to have fewer replicas afterwards.</summary>
+        public IReadOnlyCollection<TopicPartition> Shrinking { get; init; } = [];
+    }
 
     public sealed record Decommission(string Message, int Node) : NodeStep(Message);
 

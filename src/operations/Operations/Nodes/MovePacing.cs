@@ -19,7 +19,10 @@ internal static class MovePacing
         if (due.Count > 0)
         {
             var share = due.Count < planned.Count ? $"{due.Count} of " : "";
-            return new NodeStep.Move($"{verb} {share}{all}.", due);
+            var shrinking = layout.Partitions
+                .Where(partition => due.GetValueOrDefault(partition.Name)?.Count < partition.Replicas.Count)
+                .Select(partition => partition.Name);
+            return new NodeStep.Move($"{verb} {share}{all}.", due) { Shrinking = shrinking.ToHashSet() };
         }
 
         return copying > 0

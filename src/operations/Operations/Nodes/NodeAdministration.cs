@@ -38,7 +38,7 @@ internal sealed class NodeAdministration(AdminClient admin, HealthReader health,
             orderby partition.Name.Partition
             select DescribePartition(partition.Name, partition.State, moves.GetValueOrDefault(partition.Name)) with
             {
-                MinInSync = partition.Topic.MinInSync,
+                MinInSync = partition.Topic.Settings.ContainsKey(MinInSyncSetting) ? partition.Topic.MinInSync : null,
                 Bytes = sizes.GetValueOrDefault(partition.Name) ?? 0,
             };
         return new ClusterLayout(
@@ -49,7 +49,7 @@ internal sealed class NodeAdministration(AdminClient admin, HealthReader health,
     /// <exception cref="ClientException">The cluster does not respond, or refuses.</exception>
     public Task PerformStepAsync(NodeStep step, CancellationToken cancellation) => step switch
     {
-        NodeStep.Move move => ReassignAsync(move.Replicas, cancellation),
+        NodeStep.Move move => ReassignAsync(move, cancellation),
         NodeStep.Decommission decommission => DecommissionAsync(decommission.Node, cancellation),
         NodeStep.Forget forget => ForgetAsync(forget.Node, cancellation),
         _ => Task.CompletedTask,
@@ -98,20 +98,31 @@ internal sealed class NodeAdministration(AdminClient admin, HealthReader health,
         TopicFacts AddSetting(TopicFacts topic) => topic with
         {
             Settings = settings[ConfigResource.Topic(topic.Topic.Name)].Values
+                .Where(setting => setting.Source != ConfigSource.Default)
                 .ToDictionary(setting => setting.Name, setting => setting.Value ?? ""),
         };
     }
 
-    private async Task ReassignAsync(
-        IReadOnlyDictionary<TopicPartition, IReadOnlyList<int>> replicas, CancellationToken cancellation)
+    /// <summary>
+    /// A partition may have gained replicas since the move was planned. The controller then rejects the move, which
+    /// would drop them, and the next step plans it again.
+    /// </summary>
+    private async Task ReassignAsync(NodeStep.Move step, CancellationToken cancellation)
     {
         // The controller limits the partitions of one request.
         const int maxPartitions = 1000;
-        foreach (var chunk in replicas.Chunk(maxPartitions))
+        foreach (var moves in step.Replicas.GroupBy(move => step.Shrinking.Contains(move.Key)))
         {
-            var targets = chunk.ToDictionary(move => move.Key, move => (IReadOnlyList<int>?)move.Value);
-            var results = await admin.ReassignPartitionsAsync(targets, cancellation).ConfigureAwait(false);
-            results.ThrowIfFailed();
+            foreach (var chunk in moves.Chunk(maxPartitions))
+            {
+                var targets = chunk.ToDictionary(move => move.Key, move => (IReadOnlyList<int>?)move.Value);
+                var results = await admin.RequestReassignmentsAsync(targets, mayChangeFactor: moves.Key, cancellation)
+                    .ConfigureAwait(false);
+                if (results.Errors.Values.Any(error => error.Code != ErrorCode.InvalidReplicationFactor))
+                {
+                    results.ThrowIfFailed();
+                }
+            }
         }
     }
 

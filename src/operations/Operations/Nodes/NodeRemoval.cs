@@ -16,7 +16,8 @@ internal sealed class NodeRemoval(int node, int? successor, bool mayDropReplicas
     {
         public bool DropsReplica => Replicas.Count < Partition.Replicas.Count;
 
-        public bool KeepsMinInSync => Replicas.Count(Partition.InSync.Contains) >= Partition.MinInSync;
+        public bool KeepsMinInSync =>
+            Replicas.Count(Partition.InSync.Contains) >= (Partition.MinInSync ?? (Replicas.Count / 2) + 1);
     }
 
     public IEnumerable<string> FindObstacles(ClusterLayout layout)
@@ -208,9 +209,18 @@ internal sealed class NodeRemoval(int node, int? successor, bool mayDropReplicas
     private Dictionary<TopicPartition, IReadOnlyList<int>> ChooseOwnMoves(ClusterLayout layout)
     {
         var isForgotten = layout.FindNode(node) is null;
-        return PlanMoves(layout)
-            .Where(move => move.DropsReplica ? MayDrop(move, layout) : isForgotten || GoesToSuccessor(move))
-            .ToDictionary(move => move.Partition.Name, move => move.Replicas);
+        return PlanMoves(layout).Where(IsDue).ToDictionary(move => move.Partition.Name, move => move.Replicas);
+
+        bool IsDue(PlannedMove move)
+        {
+            if (!move.DropsReplica)
+            {
+                return isForgotten || GoesToSuccessor(move);
+            }
+
+            // Before the decommission, the controller would take the lower number of replicas as the topic's target.
+            return MayDrop(move, layout) && (isForgotten || layout.IsDecommissioned(node));
+        }
     }
 
     private List<PlannedMove> PlanMoves(ClusterLayout layout)
