@@ -78,20 +78,18 @@ public sealed partial class TopicAutoCreation(BrokerContext broker)
     {
         TopicNames.ConsumerOffsets => DefineInternalTopic(
             name,
-            ("offsets.topic.num.partitions", "offsets.topic.replication.factor", "offsets.topic.segment.bytes"),
+            ("offsets.topic.num.partitions", "offsets.topic.segment.bytes"),
             ("cleanup.policy", "compact"),
             ("compression.type", "producer")),
         TopicNames.TransactionState => DefineInternalTopic(
             name,
-            ("transaction.state.log.num.partitions", "transaction.state.log.replication.factor",
-                "transaction.state.log.segment.bytes"),
+            ("transaction.state.log.num.partitions", "transaction.state.log.segment.bytes"),
             ("cleanup.policy", "compact"),
             ("compression.type", "uncompressed"),
             ("unclean.leader.election.enable", "false")),
         TopicNames.ShareGroupState => DefineInternalTopic(
             name,
-            ("share.coordinator.state.topic.num.partitions", "share.coordinator.state.topic.replication.factor",
-                "share.coordinator.state.topic.segment.bytes"),
+            ("share.coordinator.state.topic.num.partitions", "share.coordinator.state.topic.segment.bytes"),
             // The coordinators prune this topic themselves. Its records build on each other, so neither retention nor
             // compaction may remove one.
             ("cleanup.policy", "delete"),
@@ -124,17 +122,18 @@ public sealed partial class TopicAutoCreation(BrokerContext broker)
         };
     }
 
-    /// <param name="sizeSettings">The names of the broker settings for partitions, replicas and segment size.</param>
+    /// <param name="sizeSettings">The names of the broker settings for partitions and segment size.</param>
     private CreateTopicsRequest.CreatableTopic DefineInternalTopic(
         string name,
-        (string Partitions, string Replicas, string SegmentBytes) sizeSettings,
+        (string Partitions, string SegmentBytes) sizeSettings,
         params (string Name, string Value)[] configs)
     {
-        var topic = new CreateTopicsRequest.CreatableTopic
+        return new CreateTopicsRequest.CreatableTopic
         {
             Name = name,
             NumPartitions = broker.Settings.GetInt(sizeSettings.Partitions),
-            ReplicationFactor = GetInternalReplicationFactor(sizeSettings.Replicas),
+            // The controller knows the topic's target, and how many brokers there are for it.
+            ReplicationFactor = -1,
             Configs =
             [
                 new() { Name = "segment.bytes", Value = broker.Settings.GetString(sizeSettings.SegmentBytes) },
@@ -143,27 +142,5 @@ public sealed partial class TopicAutoCreation(BrokerContext broker)
                         new CreateTopicsRequest.CreatableTopicConfig { Name = config.Name, Value = config.Value }),
             ],
         };
-        if (topic.ReplicationFactor >= InternalTopics.FactorOfTwoInSync)
-        {
-            var minInSync = InternalTopics.MinInSyncOf(broker.Image, name, broker.Settings);
-            topic.Configs.Add(new()
-            {
-                Name = InternalTopics.MinInSyncReplicas,
-                Value = minInSync.ToString(CultureInfo.InvariantCulture),
-            });
-        }
-
-        return topic;
-    }
-
-    /// <summary>
-    /// The configured replication factor, limited to the available brokers: a single node must be able to store
-    /// offsets. The factor is raised when brokers are added.
-    /// </summary>
-    private short GetInternalReplicationFactor(string setting)
-    {
-        var availableBrokers = broker.Image.Brokers.Values
-            .Count(registration => PartitionAssignment.AcceptsReplicas(broker.Image, registration));
-        return (short)Math.Clamp(availableBrokers, 1, broker.Settings.GetInt(setting));
     }
 }

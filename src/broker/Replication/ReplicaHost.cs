@@ -221,7 +221,7 @@ public sealed class ReplicaHost : IDisposable
     /// <inheritdoc cref="ReplicaMetadata.BrokerOf"/>
     public BrokerRegistration? BrokerOf(int id) => Metadata.BrokerOf(id);
 
-    public int MinInSyncReplicasOf(string topic) => Metadata.MinInSyncReplicasOf(Metadata.Current, topic);
+    public int MinInSyncReplicasOf(TopicPartition partition) => Metadata.MinInSyncReplicasOf(partition);
 
     /// <summary>The paths of the log directories that take no new replica, as the metadata says now.</summary>
     public IReadOnlySet<string> CordonedDirectories => _cordons.PathsIn(Metadata.Current);

@@ -85,5 +85,14 @@ public sealed class ReplicaMetadata(int brokerId, MetadataStore store, ConfigRes
         bool.Parse(configs.TopicValue(store.Current, topic, "unclean.leader.election.enable")!);
 
     /// <param name="image">The same image from which the ISR is taken, because leaders compare the two.</param>
-    public int MinInSyncReplicasOf(MetadataImage image, string topic) => _settings.MinInSyncReplicas(image, topic);
+    public int? FindMinInSyncReplicas(MetadataImage image, string topic) => configs.FindMinInSyncReplicas(image, topic);
+
+    /// <summary>The minimum ISR size of a partition in the current image; 1 if the partition is deleted.</summary>
+    public int MinInSyncReplicasOf(TopicPartition partition)
+    {
+        var image = store.Current;
+        return image.FindTopic(partition.Topic)?.Find(partition.Partition) is { } registration
+            ? MinInSyncReplicas.Of(registration, FindMinInSyncReplicas(image, partition.Topic))
+            : 1;
+    }
 }

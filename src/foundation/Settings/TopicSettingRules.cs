@@ -34,11 +34,17 @@ public static class TopicSettingRules
     /// <summary>Marks a topic with a service's state, which gains replicas as brokers join.</summary>
     public const string ServiceTopic = "milena.service.topic";
 
+    /// <summary>The number of replicas that the topic's partitions grow to as brokers join; 0 for no growth.</summary>
+    public const string TargetReplicationFactor = "milena.target.replication.factor";
+
     /// <summary>
     /// The settings that brokers return only when requested by name, and preserve when a client replaces all settings.
     /// </summary>
     public static IReadOnlyList<string> Unlisted { get; } =
-        [Note, TopicForks.Setting, LogHistory.IdSetting, LogHistory.IncompleteSetting, Standby.Setting, ServiceTopic];
+    [
+        Note, TopicForks.Setting, LogHistory.IdSetting, LogHistory.IncompleteSetting, Standby.Setting, ServiceTopic,
+        TargetReplicationFactor,
+    ];
 
     /// <returns>An error message, or null if the setting is valid.</returns>
     public static string? Check(string name, string? value)

@@ -56,8 +56,8 @@ internal static class TopicSettings
         IReadOnlyDictionary<string, ConfigEntry> source, IReadOnlyDictionary<string, ConfigEntry> here)
     {
         var relevantSettings = source.Values
-            .Where(
-                setting => setting is { Source: ConfigSource.Topic } or { Name: "min.insync.replicas", Value: not "1" })
+            .Where(setting => setting is { Source: ConfigSource.Topic }
+                or { Name: "min.insync.replicas", Value: not "1", Source: not ConfigSource.Default })
             .OrderBy(setting => setting.Name);
         foreach (var setting in relevantSettings)
         {

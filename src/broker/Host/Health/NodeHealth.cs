@@ -3,6 +3,7 @@ using Milena.Host.Modules;
 using Milena.Host.Services;
 using Milena.Metadata.Image;
 using Milena.Metadata.Quorum;
+using Milena.Model;
 
 namespace Milena.Host.Health;
 
@@ -22,7 +23,7 @@ public sealed record NodeHealth(
     public RestartSafety SafeToRestart() => Broker?.SafeToRestart() ?? new RestartSafety(Reasons: [], Interrupted: 0);
 }
 
-/// <param name="MinInSync">Returns <c>min.insync.replicas</c> for a topic name.</param>
+/// <param name="MinInSync">Returns the minimum ISR size of a partition.</param>
 /// <param name="Drain">
 /// Moves the broker's leaderships away and takes it out of the ISRs; false if the controller did not respond.
 /// </param>
@@ -31,7 +32,7 @@ public sealed record BrokerHealth(
     int BrokerId,
     Func<MetadataImage> Image,
     Func<QuorumStatus> Quorum,
-    Func<string, int> MinInSync,
+    Func<TopicPartition, int> MinInSync,
     Func<Task<bool>> Drain,
     Func<Task<bool>> Return)
 {

@@ -23,7 +23,7 @@ public sealed record RestartSafety(ImmutableArray<string> Reasons, int Interrupt
     /// <summary>The number of partitions that need this node because other replicas are out of sync.</summary>
     public int PartitionsAtRisk { get; init; }
 
-    /// <param name="minInSync">Returns <c>min.insync.replicas</c> for a topic name.</param>
+    /// <param name="minInSync">Returns the minimum ISR size of a partition.</param>
     /// <param name="voters">The ids of the metadata quorum's voters.</param>
     /// <param name="replaced">
     /// The voters whose node now runs with another directory, and therefore does not vote.
@@ -31,7 +31,7 @@ public sealed record RestartSafety(ImmutableArray<string> Reasons, int Interrupt
     public static RestartSafety Of(
         MetadataImage image,
         int brokerId,
-        Func<string, int> minInSync,
+        Func<TopicPartition, int> minInSync,
         IReadOnlyCollection<int> voters,
         IReadOnlyCollection<ReplicaKey> replaced)
     {
@@ -65,13 +65,12 @@ public sealed record RestartSafety(ImmutableArray<string> Reasons, int Interrupt
     /// The partitions that would fall below their minimum ISR, and the value of <see cref="Interrupted"/>.
     /// </returns>
     private static (List<string> AtRisk, int Interrupted) CheckPartitions(
-        MetadataImage image, int brokerId, Func<string, int> minInSync)
+        MetadataImage image, int brokerId, Func<TopicPartition, int> minInSync)
     {
         var atRisk = new List<string>();
         var interrupted = 0;
         foreach (var topic in image.TopicsById.Values)
         {
-            var minIsr = minInSync(topic.Name);
             for (var index = 0; index < topic.Partitions.Length; index++)
             {
                 var partition = topic.Partitions[index];
@@ -80,6 +79,7 @@ public sealed record RestartSafety(ImmutableArray<string> Reasons, int Interrupt
                     continue;
                 }
 
+                var minIsr = minInSync(new TopicPartition(topic.Name, index));
                 var othersInSync = partition.Isr.Count(id => id != brokerId && IsActiveBroker(image, id));
                 var isLastOfSeveral = othersInSync == 0 && partition.Replicas.Length > 1;
                 if (partition.Replicas.Length <= minIsr && !isLastOfSeveral)

@@ -59,7 +59,7 @@ internal sealed class ReplicaMetrics(ReplicaHost replicas, MetadataStore metadat
         {
             if (image.FindTopic(replica.Id.TopicId)?.Find(replica.TopicPartition.Partition) is { } registration)
             {
-                var minIsr = replicas.MinInSyncReplicasOf(replica.TopicPartition.Topic);
+                var minIsr = replicas.MinInSyncReplicasOf(replica.TopicPartition);
                 partitions.Add(new LedPartition(registration.Isr.Length, registration.Replicas.Length, minIsr));
             }
         }

@@ -1,5 +1,6 @@
 using System.Collections.Frozen;
 using System.Globalization;
+using Milena.Metadata.Controller;
 using Milena.Metadata.Image;
 using Milena.Model;
 using Milena.Settings;
@@ -90,11 +91,45 @@ public sealed class ConfigResolver(StaticSettings settings, int brokerId)
         image.ConfigOf(ConfigResource.Topic(topic)).GetValueOrDefault(name)
         ?? ConvertToUnitOfSetting(name, FindInheritedValue(image, topic, SettingTable.Topic.Find(name)!));
 
+    /// <summary>The <c>min.insync.replicas</c> that a user has set for a topic or the brokers; null if none.</summary>
+    public int? FindMinInSyncReplicas(MetadataImage image, string topic)
+    {
+        var value = image.ConfigOf(ConfigResource.Topic(topic)).GetValueOrDefault(MinInSyncReplicas.Setting)
+            ?? FindInheritedMinInSyncReplicas(image)?.Value;
+        return value is null ? null : int.Parse(value, CultureInfo.InvariantCulture);
+    }
+
+    /// <summary>
+    /// With eligible leader replicas, all nodes must use the same value. So a node's own configuration file does not
+    /// count, and the controller copies the value of its file into the metadata.
+    /// </summary>
+    private ConfigSynonym? FindInheritedMinInSyncReplicas(MetadataImage image) =>
+        ListBrokerLayers(image, MinInSyncReplicas.Setting)
+            .Where(layer => layer.Source != ConfigSource.StaticBroker || !Features.KeepsEligibleLeaders(image))
+            .Cast<ConfigSynonym?>()
+            .FirstOrDefault();
+
     /// <summary>Returns the value that a resource inherits from the broker's settings, or else the default.</summary>
-    private ConfigSynonym FindInheritedValue(MetadataImage image, string resource, SettingDefinition definition) =>
-        definition.BrokerSynonyms
+    private ConfigSynonym FindInheritedValue(MetadataImage image, string resource, SettingDefinition definition)
+    {
+        if (definition.Name == MinInSyncReplicas.Setting)
+        {
+            var majority = image.FindTopic(resource) is { } topic ? MinInSyncReplicas.GetDefault(topic) : 1;
+            return FindInheritedMinInSyncReplicas(image) ?? AsDefault(majority.ToString(CultureInfo.InvariantCulture));
+        }
+
+        if (KeyIndexRules.Defaults.TryGetValue(definition.Name, out var indexDefault)
+            && KeyIndexRules.IsOn(image.ConfigOf(ConfigResource.Topic(resource))))
+        {
+            return AsDefault(indexDefault);
+        }
+
+        return definition.BrokerSynonyms
             .SelectMany(synonym => ListBrokerLayers(image, synonym))
-            .FirstOrDefault(new ConfigSynonym(definition.Name, definition.Default, ConfigSource.Default));
+            .FirstOrDefault(AsDefault(definition.Default));
+
+        ConfigSynonym AsDefault(string? value) => new(definition.Name, value, ConfigSource.Default);
+    }
 
     /// <summary>The effective value of a setting of this broker.</summary>
     public ResolvedConfig Broker(MetadataImage image, SettingDefinition definition)

@@ -53,6 +53,8 @@ public static class RegisterBrokerDecision
             // Only a new cluster takes its feature levels here. Later the operator raises them (UpdateFeatures), once
             // all brokers support them.
             records.AddRange(UpdateFeaturesDecision.CreateInitialFeatureRecords(image, context));
+            // At once, so that no choice of a new cluster's user is taken for an earlier default.
+            records.AddRange(ReplicationDefaultsUpgrade.Reconcile(image.With(records), context));
         }
 
         // The image may still show the previous incarnation as leader. If it did not close its logs, it may also lack

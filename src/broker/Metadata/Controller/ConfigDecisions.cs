@@ -110,9 +110,9 @@ public static class AlterConfigsDecision
         MetadataImage image, List<IMessage> records, ControllerContext context)
     {
         var changes = new List<IMessage>();
-        if (records.Exists(record => record is ConfigRecord { Name: InternalTopics.MinInSyncReplicas }))
+        if (records.Exists(record => record is ConfigRecord { Name: MinInSyncReplicas.Setting }))
         {
-            changes.AddRange(context.CreatePartitionChanges(image.With(records), _ => true).EligibilityChanged());
+            changes.AddRange(MinInSyncDecisions.DeriveEligibilityChanges(image.With(records), context));
         }
 
         if (records.Exists(record => record is ConfigRecord { Name: "unclean.leader.election.enable" }))
@@ -262,24 +262,10 @@ public static class AlterConfigsDecision
     /// </summary>
     private static string? CheckMinInSyncChange(MetadataImage image, ConfigResource target, Change change)
     {
-        if (target.Type != ConfigResourceType.Broker
-            || change.Name != InternalTopics.MinInSyncReplicas
-            || !Features.KeepsEligibleLeaders(image))
-        {
-            return null;
-        }
-
-        if (target != ConfigResource.AllBrokers)
-        {
-            return "With eligible leader replicas, all brokers share one min.insync.replicas. Set it for the cluster or a topic.";
-        }
-
-        if (change.Operation == Operation.Delete)
-        {
-            return "With eligible leader replicas, the cluster needs a min.insync.replicas. Change it instead of deleting it.";
-        }
-
-        return null;
+        var isOfOneBroker = target.Type == ConfigResourceType.Broker && target != ConfigResource.AllBrokers;
+        return isOfOneBroker && change.Name == MinInSyncReplicas.Setting && Features.KeepsEligibleLeaders(image)
+            ? "With eligible leader replicas, all brokers share one min.insync.replicas. Set it for the cluster or a topic."
+            : null;
     }
 
     /// <summary>

@@ -34,10 +34,10 @@ public sealed class ControllerActor : ReceiveActor, IWithTimers
     /// <summary>The metadata is committed up to the image's offset, and applied on this node.</summary>
     public sealed record Applied(MetadataImage Image) : INoSerializationVerificationNeeded;
 
-    /// <summary>Create the first user, add replicas to internal topics and raise the release level, if due.</summary>
-    public sealed record ReconcileInternalTopics : INoSerializationVerificationNeeded
+    /// <summary>Create the first user, store the replication defaults and raise the release level, if due.</summary>
+    public sealed record ReconcileMetadata : INoSerializationVerificationNeeded
     {
-        public static ReconcileInternalTopics Instance { get; } = new();
+        public static ReconcileMetadata Instance { get; } = new();
     }
 
     /// <summary>Give leaders back to the preferred replicas.</summary>
@@ -47,8 +47,8 @@ public sealed class ControllerActor : ReceiveActor, IWithTimers
     }
 
     /// <summary>
-    /// Continue to return leaderships to brokers that came back, to empty decommissioned brokers and to even out the
-    /// others.
+    /// Continue to return leaderships to brokers that came back, to add missing replicas, to empty decommissioned
+    /// brokers and to even out the others.
     /// </summary>
     public sealed record BalanceReplicas : INoSerializationVerificationNeeded
     {
@@ -87,10 +87,11 @@ public sealed class ControllerActor : ReceiveActor, IWithTimers
         Receive<Applied>(OnApplied);
         Receive<StoreVoterLedger>(store => RunPeriodicDecision((latest, _) => store.Ledger.CreateRecords(latest)));
         var releases = new ReleaseDecisions();
-        Receive<ReconcileInternalTopics>(_ =>
+        Receive<ReconcileMetadata>(_ =>
         {
             RunPeriodicDecision(InitialUsers.Reconcile);
-            RunPeriodicDecision(InternalTopics.Reconcile);
+            RunPeriodicDecision(ReplicationDefaultsUpgrade.Reconcile);
+            RunPeriodicDecision(MinInSyncDecisions.Reconcile);
             RunPeriodicDecision(MirrorIdentities.Reconcile);
             RunPeriodicDecision(releases.Reconcile);
         });
@@ -117,8 +118,7 @@ public sealed class ControllerActor : ReceiveActor, IWithTimers
 
     protected override void PreStart()
     {
-        Timers!.StartPeriodicTimer(
-            ReconcileInternalTopics.Instance, ReconcileInternalTopics.Instance, ReconcileInterval);
+        Timers!.StartPeriodicTimer(ReconcileMetadata.Instance, ReconcileMetadata.Instance, ReconcileInterval);
         Timers.StartPeriodicTimer(BalanceReplicas.Instance, BalanceReplicas.Instance, ReconcileInterval);
         Timers.StartPeriodicTimer(
             SweepTokens.Instance,
@@ -135,7 +135,7 @@ public sealed class ControllerActor : ReceiveActor, IWithTimers
         {
             // Create the first user before the first broker registers: the operator logs in as soon as the cluster
             // responds.
-            Self.Tell(ReconcileInternalTopics.Instance, ActorRefs.NoSender);
+            Self.Tell(ReconcileMetadata.Instance, ActorRefs.NoSender);
         }
 
         base.PreStart();

@@ -1,4 +1,3 @@
-using System.Globalization;
 using Microsoft.Extensions.Logging;
 using Microsoft.Extensions.Logging.Abstractions;
 using Milena.Metadata.Configs;
@@ -23,7 +22,12 @@ public sealed record Decision(IReadOnlyList<IMessage> Records, IResponseMessage 
 /// </summary>
 public sealed record ControllerContext(StaticSettings Settings, Random Random, Func<Guid> NewId)
 {
-    public short DefaultReplicationFactor => (short)Settings.GetInt("default.replication.factor");
+    private const string ReplicationFactorSetting = "default.replication.factor";
+
+    public short DefaultReplicationFactor => (short)Settings.GetInt(ReplicationFactorSetting);
+
+    /// <summary>A factor that the user has set is required of a new topic. The built-in one is a target.</summary>
+    public bool HasChosenReplicationFactor => Settings.FindSet(ReplicationFactorSetting) is not null;
 
     public int DefaultPartitions => Settings.GetInt("num.partitions");
 
@@ -79,6 +83,7 @@ public sealed record ControllerContext(StaticSettings Settings, Random Random, F
         MetadataImage image, Func<int, bool> mayLead, bool electUncleanly = false)
     {
         var configs = new ConfigResolver(Settings, brokerId: -1);
+        var hasEarlierBroker = new Lazy<bool>(() => ReplicationDefaultsUpgrade.HasEarlierBroker(image));
         return new PartitionChanges(
             image,
             id => mayLead(id)
@@ -86,12 +91,17 @@ public sealed record ControllerContext(StaticSettings Settings, Random Random, F
                 && !broker.Fenced
                 && !broker.InControlledShutdown,
             (topic, partition) => electUncleanly || AllowsUncleanElection(topic, partition),
-            new EligibleLeaders(Features.KeepsEligibleLeaders(image) ? MinInSyncReplicas : null));
+            new EligibleLeaders(Features.KeepsEligibleLeaders(image) ? GetMinInSyncReplicas : null));
         bool AllowsUncleanElection(string topic, PartitionRegistration partition) =>
             bool.Parse(configs.TopicValue(image, topic, "unclean.leader.election.enable")!)
             && !AwaitedSurvivors.HoldPartition(image, partition);
-        int MinInSyncReplicas(string topic) =>
-            int.Parse(
-                configs.TopicValue(image, topic, InternalTopics.MinInSyncReplicas)!, CultureInfo.InvariantCulture);
+
+        // The controller must never assume a higher minimum than a leader uses. A lower one only makes fewer replicas
+        // eligible.
+        int GetMinInSyncReplicas(string topic, PartitionRegistration partition)
+        {
+            var configured = configs.FindMinInSyncReplicas(image, topic);
+            return configured is null && hasEarlierBroker.Value ? 1 : MinInSyncReplicas.Of(partition, configured);
+        }
     }
 }

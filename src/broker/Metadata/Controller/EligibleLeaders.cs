@@ -7,13 +7,13 @@ namespace Milena.Metadata.Controller;
 /// Computes the eligible leader replicas (KIP-966): replicas outside the ISR that have all committed records, and can
 /// therefore become the leader without data loss.
 /// </summary>
-/// <param name="minInSyncReplicas">The min.insync.replicas of a topic, by name; null if the feature is off.</param>
+/// <param name="minInSyncReplicas">The minimum ISR size, by topic and partition; null if the feature is off.</param>
 /// <remarks>
 /// While the ISR is below <c>min.insync.replicas</c>, nothing new is committed. A replica therefore still has all
 /// committed records if the ISR is below that size after the replica has left it. The replica stays eligible until
 /// enough replicas are in sync again, or until it may have lost records. With this feature the ISR can be empty.
 /// </remarks>
-internal sealed class EligibleLeaders(Func<string, int>? minInSyncReplicas)
+internal sealed class EligibleLeaders(Func<string, PartitionRegistration, int>? minInSyncReplicas)
 {
     public bool IsEnabled => minInSyncReplicas is not null;
 
@@ -24,8 +24,7 @@ internal sealed class EligibleLeaders(Func<string, int>? minInSyncReplicas)
     public PartitionRegistration UpdateEligibleReplicas(
         string topic, PartitionRegistration previous, PartitionRegistration wanted, int uncleanReplica)
     {
-        if (minInSyncReplicas is null
-            || wanted.Isr.Length >= Math.Min(minInSyncReplicas(topic), wanted.Replicas.Length))
+        if (minInSyncReplicas is null || wanted.Isr.Length >= minInSyncReplicas(topic, wanted))
         {
             return wanted with { EligibleLeaderReplicas = [], LastKnownElr = [] };
         }

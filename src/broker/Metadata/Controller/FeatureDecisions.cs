@@ -1,4 +1,4 @@
-using System.Globalization;
+using Milena.Metadata.Configs;
 using Milena.Metadata.Image;
 using Milena.Metadata.Quorum;
 using Milena.Metadata.Releases;
@@ -156,38 +156,17 @@ public static class UpdateFeaturesDecision
     }
 
     /// <summary>
-    /// Sets a cluster-wide min.insync.replicas, and removes per-broker values. The controller assumes that leaders
-    /// commit nothing while the ISR is below that size, so the controller and all leaders must use the same value.
+    /// Removes the brokers' own values of min.insync.replicas. The controller assumes that leaders commit nothing while
+    /// the ISR is below that size, so the controller and all leaders must use the same value.
     /// </summary>
     private static IEnumerable<IMessage> UnifyMinInSyncReplicas(MetadataImage image, ControllerContext context)
     {
-        const string setting = InternalTopics.MinInSyncReplicas;
-        foreach (var (resource, settings) in image.Configs.OrderBy(config => config.Key.Name, StringComparer.Ordinal))
-        {
-            if (resource.Type == ConfigResourceType.Broker
-                && resource != ConfigResource.AllBrokers
-                && settings.ContainsKey(setting))
-            {
-                yield return new ConfigRecord
-                {
-                    ResourceType = (sbyte)resource.Type,
-                    ResourceName = resource.Name,
-                    Name = setting,
-                    Value = null,
-                };
-            }
-        }
-
-        if (!image.ConfigOf(ConfigResource.AllBrokers).ContainsKey(setting))
-        {
-            yield return new ConfigRecord
-            {
-                ResourceType = (sbyte)ConfigResourceType.Broker,
-                ResourceName = ConfigResource.AllBrokers.Name,
-                Name = setting,
-                Value = context.Settings.GetInt(setting).ToString(CultureInfo.InvariantCulture),
-            };
-        }
+        var removals = image.Configs
+            .Where(config => config.Key.Type == ConfigResourceType.Broker && config.Key != ConfigResource.AllBrokers)
+            .Where(config => config.Value.ContainsKey(MinInSyncReplicas.Setting))
+            .OrderBy(config => config.Key.Name, StringComparer.Ordinal)
+            .Select(config => MinInSyncDecisions.CreateRecord(config.Key, value: null));
+        return [.. removals, .. MinInSyncDecisions.CopyClusterSetting(image, context)];
     }
 
     /// <returns>0 if the feature is not finalized.</returns>

@@ -95,15 +95,13 @@ internal static class MirrorSupervisorDecisions
                 $"A service of this cluster keeps its own state in '{reserved.Name}'.");
         }
 
-        var brokerCount = image.Brokers.Values.Count(broker => !broker.IsCordoned);
         var creation = new CreateTopicsRequest
         {
             Topics = request.Topics.ConvertAll(topic => new CreateTopicsRequest.CreatableTopic
             {
                 Name = topic.Name,
                 NumPartitions = topic.Partitions,
-                ReplicationFactor = (short)Math.Max(
-                    context.DefaultReplicationFactor, Math.Min(topic.Replicas, brokerCount)),
+                ReplicationFactor = -1,
                 // Skip invalid settings. The supervisor later detects that they are missing, and reports them.
                 Configs = [.. topic.Values.Where(
                     setting => TopicSettingRules.Check(setting.Name, setting.Value) is null)
@@ -112,7 +110,12 @@ internal static class MirrorSupervisorDecisions
                         {
                             Name = setting.Name,
                             Value = setting.Value,
-                        })],
+                        }),
+                    new()
+                    {
+                        Name = TopicSettingRules.TargetReplicationFactor,
+                        Value = $"{Math.Max(context.DefaultReplicationFactor, (int)topic.Replicas)}",
+                    }],
             }),
         };
         var created = CreateTopicsDecision.Decide(image, creation, context);

@@ -27,6 +27,7 @@ public static class AlterPartitionReassignmentsDecision
         var changes = context.CreatePartitionChanges(image, mayLead: _ => true);
         var records = new Dictionary<(string, int), PartitionChangeRecord>();
         var handovers = new List<IMessage>();
+        var loweredTargets = new Dictionary<string, int>();
         foreach (var topic in request.Topics)
         {
             response.Responses.Add(new()
@@ -40,6 +41,7 @@ public static class AlterPartitionReassignmentsDecision
                     {
                         var found = image.TopicsByName[topic.Name];
                         handovers.AddRange(BalancerRecords.HandOverToOperator(image, found, wanted.PartitionIndex));
+                        LowerTarget(image, found, wanted, context, loweredTargets);
                     }
 
                     return new AlterPartitionReassignmentsResponse.ReassignablePartitionResponse
@@ -52,7 +54,24 @@ public static class AlterPartitionReassignmentsDecision
             });
         }
 
-        return new Decision([.. records.Values, .. handovers], response);
+        var targets = loweredTargets.Select(target => TargetReplicationFactor.CreateRecord(target.Key, target.Value));
+        return new Decision([.. records.Values, .. handovers, .. targets], response);
+    }
+
+    /// <summary>The partition with the fewest replicas decides a topic's new target.</summary>
+    private static void LowerTarget(
+        MetadataImage image,
+        TopicImage topic,
+        AlterPartitionReassignmentsRequest.ReassignablePartition requested,
+        ControllerContext context,
+        Dictionary<string, int> targets)
+    {
+        var partition = topic.Partitions[requested.PartitionIndex];
+        if (requested.Replicas is { Count: var replicas }
+            && TargetReplicationFactor.IsLoweredBy(image, topic.Name, partition, replicas, context))
+        {
+            targets[topic.Name] = Math.Min(replicas, targets.GetValueOrDefault(topic.Name, replicas));
+        }
     }
 
     private static (ErrorCode Error, string? Message)? ReassignPartition(

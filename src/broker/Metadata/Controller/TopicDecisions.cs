@@ -77,7 +77,11 @@ public static class CreateTopicsDecision
             return CreateRejection(topic.Name, ErrorCode.InvalidConfig, configError);
         }
 
-        var (error, message) = AssignReplicas(image, topic, context, partitionsBefore, out var assignment);
+        var configs = KeyIndexFeature.AddDefaults(topic.Configs).ToDictionary(
+            config => config.Name, config => SettingTable.Topic.Find(config.Name)!.ToStored(config.Value!));
+        var defaultFactor = ChooseDefaultReplicationFactor(image, topic, configs, context);
+        var (error, message) = AssignReplicas(
+            image, topic, defaultFactor, context, partitionsBefore, out var assignment);
         if (error != ErrorCode.None)
         {
             return CreateRejection(topic.Name, error, message);
@@ -86,13 +90,18 @@ public static class CreateTopicsDecision
         var id = context.NewId();
         createdByCollisionKey[key] = topic.Name;
         records.Add(new TopicRecord { Name = topic.Name, TopicId = id });
-        records.AddRange(KeyIndexFeature.AddDefaults(topic.Configs).Select(config => new ConfigRecord
+        records.AddRange(configs.Select(config => new ConfigRecord
         {
             ResourceType = (sbyte)ConfigResourceType.Topic,
             ResourceName = topic.Name,
-            Name = config.Name,
-            Value = SettingTable.Topic.Find(config.Name)!.ToStored(config.Value!),
+            Name = config.Key,
+            Value = config.Value,
         }));
+        if (NeedsDefaultTarget(topic, configs, context))
+        {
+            records.Add(TargetReplicationFactor.CreateRecord(topic.Name, context.DefaultReplicationFactor));
+        }
+
         records.AddRange(
             assignment.Select((replicas, index) => PartitionAssignment.NewPartition(image, id, index, replicas)));
         return new CreateTopicsResponse.CreatableTopicResult
@@ -103,6 +112,32 @@ public static class CreateTopicsDecision
             NumPartitions = assignment.Length,
             ReplicationFactor = (short)assignment[0].Length,
         };
+    }
+
+    /// <summary>Whether nothing says how many replicas the topic should have.</summary>
+    private static bool NeedsDefaultTarget(
+        CreateTopicsRequest.CreatableTopic topic, Dictionary<string, string> configs, ControllerContext context) =>
+        topic is { ReplicationFactor: -1, Assignments.Count: 0 }
+        && !context.HasChosenReplicationFactor
+        && !configs.ContainsKey(TopicSettingRules.TargetReplicationFactor)
+        && TargetReplicationFactor.Of(topic.Name, configs, context) == TargetReplicationFactor.None;
+
+    /// <summary>The replicas that the topic starts with if the request names no number.</summary>
+    private static int ChooseDefaultReplicationFactor(
+        MetadataImage image,
+        CreateTopicsRequest.CreatableTopic topic,
+        Dictionary<string, string> configs,
+        ControllerContext context)
+    {
+        var target = TargetReplicationFactor.Of(topic.Name, configs, context);
+        if (target != TargetReplicationFactor.None)
+        {
+            return TargetReplicationFactor.LimitToBrokers(image, target);
+        }
+
+        return context.HasChosenReplicationFactor
+            ? context.DefaultReplicationFactor
+            : TargetReplicationFactor.LimitToBrokers(image, context.DefaultReplicationFactor);
     }
 
     private static string? CheckConfigs(
@@ -129,7 +164,11 @@ public static class CreateTopicsDecision
     }
 
     private static (ErrorCode Error, string Message) AssignReplicas(
-        MetadataImage image, CreateTopicsRequest.CreatableTopic topic, ControllerContext context, int partitionsBefore,
+        MetadataImage image,
+        CreateTopicsRequest.CreatableTopic topic,
+        int defaultFactor,
+        ControllerContext context,
+        int partitionsBefore,
         out ImmutableArray<ImmutableArray<int>> assignment)
     {
         assignment = [];
@@ -169,9 +208,7 @@ public static class CreateTopicsDecision
         }
 
         var partitions = topic.NumPartitions == -1 ? context.DefaultPartitions : topic.NumPartitions;
-        var replicationFactor = topic.ReplicationFactor == -1
-            ? context.DefaultReplicationFactor
-            : topic.ReplicationFactor;
+        var replicationFactor = topic.ReplicationFactor == -1 ? defaultFactor : topic.ReplicationFactor;
         if (PartitionAssignment.CheckCount(partitions, partitionsBefore) is { } tooMany)
         {
             return (ErrorCode.PolicyViolation, tooMany);
@@ -334,7 +371,7 @@ public static class CreatePartitionsDecision
             return (ErrorCode.PolicyViolation, tooMany);
         }
 
-        var replicationFactor = topic.Partitions[0].Replicas.Length;
+        var replicationFactor = Reassignment.GetTarget(topic.Partitions[0]).Length;
         ImmutableArray<ImmutableArray<int>> assignment;
         ErrorCode error;
         string message;
@@ -352,6 +389,12 @@ public static class CreatePartitionsDecision
         }
         else
         {
+            if (TargetReplicationFactor.Of(image, topic.Name, context) >= replicationFactor)
+            {
+                // The new partitions get the other replicas when the brokers are back.
+                replicationFactor = TargetReplicationFactor.LimitToBrokers(image, replicationFactor);
+            }
+
             (error, message) = PartitionAssignment.PlaceNew(
                 image, additional, replicationFactor, context, out assignment);
         }

@@ -1,3 +1,4 @@
+using System.Collections.ObjectModel;
 using Milena.Model;
 
 namespace Milena.Client;
@@ -6,6 +7,7 @@ namespace Milena.Client;
 internal static class StateTopics
 {
     private const int MaxReplicas = 3;
+    private const string ServiceTopic = "milena.service.topic";
     private const string Policy = "cleanup.policy";
     private const string Compact = "compact";
 
@@ -29,7 +31,7 @@ internal static class StateTopics
     }
 
     /// <summary>Creates a topic, unless another node has done so meanwhile.</summary>
-    /// <param name="replicas">Null for three, or as many as there are brokers.</param>
+    /// <param name="replicas">Null for three, or as many as there are brokers until more join.</param>
     public static async Task CreateAsync(
         AdminClient admin,
         string topic,
@@ -42,6 +44,22 @@ internal static class StateTopics
         {
             var cluster = await admin.DescribeClusterAsync(cancellation: cancellation).ConfigureAwait(false);
             replicas = Math.Min(MaxReplicas, cluster.Brokers.Count);
+            if (replicas < MaxReplicas)
+            {
+                var growing = new Dictionary<string, string>(configs ?? ReadOnlyDictionary<string, string>.Empty)
+                {
+                    [ServiceTopic] = "true",
+                };
+                try
+                {
+                    await CreateAsync(admin, topic, partitions, replicas, growing, cancellation).ConfigureAwait(false);
+                    return;
+                }
+                catch (ClientException e) when (e.Code == ErrorCode.InvalidConfig)
+                {
+                    // Kafka does not know the setting. If another setting is at fault, the next request fails too.
+                }
+            }
         }
 
         try

@@ -146,7 +146,9 @@ internal sealed class SetAsideTopics(MirrorTopic topic)
     {
         var admin = round.Local.Admin;
         var partitions = round.Local.Topics[topic.Name].Partitions;
-        var wanted = new NewTopic(name, partitions.Count, partitions[0].Replicas.Count) { Configs = Settings };
+        // A single replica is left to the cluster, which then adds more as brokers join.
+        var replicas = partitions[0].Replicas.Count;
+        var wanted = new NewTopic(name, partitions.Count, replicas > 1 ? replicas : null) { Configs = Settings };
         var created = await admin.CreateTopicsAsync([wanted], cancellation: cancellation);
         if (created.Errors.GetValueOrDefault(name)?.Code != ErrorCode.TopicAlreadyExists)
         {

@@ -58,7 +58,8 @@ internal sealed class NoBrokerToSpare : ICheck
             Danger.Warning,
             "These topics refuse records as soon as one broker is away, because min.insync.replicas is as large as their number of replicas: "
                 + $"{Checks.Names(names)}.",
-            "Set it one lower: milena config set topic TOPIC min.insync.replicas=NUMBER")];
+            "Give them three replicas: milena partition reassign TOPIC --replicas 3. "
+                + "If they have as many, set it one lower: milena config set topic TOPIC min.insync.replicas=NUMBER")];
     }
 }
 

@@ -146,7 +146,9 @@ internal sealed class QueryStateCopy(
         var copied = settings.Values.Where(setting => CopiedSettings.Contains(setting.Name))
             .ToDictionary(setting => setting.Name, setting => setting.Value!);
         var sink = await target.Admin.DescribeTopicAsync(query.Sink.Topic, cancellation: cancellation);
+        // A single replica is left to the cluster, which then adds more as brokers join.
+        var replicas = sink.Partitions[0].Replicas.Count;
         await target.Admin.CreateTopicAsync(
-            to, partitions, sink.Partitions[0].Replicas.Count, configs: copied, cancellation: cancellation);
+            to, partitions, replicas > 1 ? replicas : null, configs: copied, cancellation: cancellation);
     }
 }

@@ -16,6 +16,7 @@ public class Peers : IDisposable
         "offsets.topic.num.partitions=4",
         "auto.create.topics.enable=false",
         "log.retention.ms=-1",
+        "min.insync.replicas=1",
         "transaction.state.log.num.partitions=4",
         "transaction.state.log.replication.factor=1",
         "transaction.state.log.min.isr=1",

@@ -68,9 +68,10 @@ public sealed class ReassignmentTests
         Assert.Single(cluster.Describe(1, TopicNames.ConsumerOffsets).ReplicaNodes);
         await Task.WhenAll(cluster.StartAsync(2, more: settings), cluster.StartAsync(3, more: settings));
         await cluster.WhenAsync(
-            () => cluster.SettingOf(1, TopicNames.ConsumerOffsets, "min.insync.replicas") == "2",
-            () => "two of three have to be in sync");
-        Assert.Equal([1, 2, 3], cluster.Describe(1, TopicNames.ConsumerOffsets).IsrNodes.Order());
+            () => cluster.Describe(1, TopicNames.ConsumerOffsets).IsrNodes.Count == 3
+                && cluster.Reassignments(1).Topics.Count == 0,
+            () => "three replicas are in sync");
+        Assert.Equal("2", cluster.SettingOf(1, TopicNames.ConsumerOffsets, "min.insync.replicas"));
         await cluster.WhenAsync(
             () => cluster.FindCoordinator(3, "group").ErrorCode == ErrorCode.None,
             () => "the group has a coordinator still");

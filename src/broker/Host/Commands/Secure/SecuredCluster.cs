@@ -41,15 +41,12 @@ internal sealed class SecuredCluster(IReadOnlyList<string> hosts, string admin, 
         var serviceAddresses = ports.Select(
             port => $"{port.Setting}={GetAddress(index, port.DefaultPort, ServicePortStep)}");
         var connectorSettings = ports.Any(port => port.Key == "connect") ? ConnectorFiles : "";
-        var replicationFactor = Math.Min(hosts.Count, 3);
         return $"""
             # Node {number} of {hosts.Count}. Paths are those of the folder that the node starts in.
             node.id={number}
             log.dirs=data-{number}
             listeners=CLIENTS://{GetAddress(index, KafkaPort)}
             listener.security.protocol.map=CLIENTS:SASL_SSL
-            default.replication.factor={replicationFactor}
-            min.insync.replicas={Math.Max(1, replicationFactor - 1)}
 
             # Clients authenticate as users of the cluster, and nodes as "{NodeUser}" with the password below.
             sasl.enabled.mechanisms=SCRAM-SHA-512,PLAIN

@@ -30,7 +30,7 @@ internal sealed record BalancePlan(
 
 /// <summary>A planned change of one partition: other replicas, or the same replicas in another order.</summary>
 /// <param name="From">The replicas at the time of planning.</param>
-/// <param name="To">The new replicas: as many as before, the preferred leader first.</param>
+/// <param name="To">The new replicas: at least as many as before, the preferred leader first.</param>
 public sealed record PartitionMove(
     Guid TopicId, string Topic, int Partition, ImmutableArray<int> From, ImmutableArray<int> To)
 {

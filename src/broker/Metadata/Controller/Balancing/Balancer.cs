@@ -5,8 +5,8 @@ using Milena.Protocol;
 namespace Milena.Metadata.Controller.Balancing;
 
 /// <summary>
-/// Empties decommissioned brokers, relieves disks that fill, and evens out the brokers after one has joined, a few
-/// partitions at a time. It never waits, and has no clock of its own.
+/// Adds the replicas that topics lack, empties decommissioned brokers, relieves disks that fill, and evens out the
+/// brokers after one has joined, a few partitions at a time. It never waits, and has no clock of its own.
 /// </summary>
 /// <remarks>
 /// Lives as long as one controller; its moves are in the metadata. A plan is kept until all its moves have started or
@@ -52,7 +52,8 @@ public sealed class Balancer(Func<TimeSpan> clock, Action<string> log)
         MetadataImage image, ControllerContext context, ImmutableArray<DecommissionProgress> progress, TimeSpan now)
     {
         var isDraining = progress.Any(broker => !broker.IsEmpty);
-        var needsUsage = isDraining || BalancerSettings.IsEnabled(image) || _ownMoves.AreRunning;
+        var growth = new GrowthPlanner(image, context);
+        var needsUsage = isDraining || growth.IsDue || BalancerSettings.IsEnabled(image) || _ownMoves.AreRunning;
         var usage = needsUsage ? _sampler.Sample(image, context, now) : null;
         var load = new Lazy<DiskLoad>(() => new DiskLoad(image, usage!));
         var changes = context.CreatePartitionChanges(image, mayLead: _ => true);
@@ -62,6 +63,13 @@ public sealed class Balancer(Func<TimeSpan> clock, Action<string> log)
         if (records.Count == 0 && !leaving.IsEmpty)
         {
             records = LeaderDrain.MoveLeadersAway(image, context, leaving, MaxChangesPerCall);
+        }
+
+        if (records.Count == 0 && growth.IsDue && usage is not null)
+        {
+            var moves = growth.PlanMoves(
+                (topic, index, broker) => load.Value.Fits(usage.SizeOf(topic, index), broker, DiskLoad.TargetFill));
+            records = StartMoves(image, changes, moves, usage, load);
         }
 
         if (records.Count > 0)
@@ -85,7 +93,11 @@ public sealed class Balancer(Func<TimeSpan> clock, Action<string> log)
             records.AddRange(PlanMoves(image, goal, usage, now));
         }
 
-        records.AddRange(StartPlannedMoves(image, changes, usage, load));
+        if (_plannedMoves.Count > 0)
+        {
+            records.AddRange(StartMoves(image, changes, DequeuePlannedMoves(), usage, load));
+        }
+
         return records;
     }
 
@@ -163,15 +175,28 @@ public sealed class Balancer(Func<TimeSpan> clock, Action<string> log)
         return BalancerRecords.WriteUnplaced(image, plan.UnplacedByBroker);
     }
 
-    private List<IMessage> StartPlannedMoves(
-        MetadataImage image, PartitionChanges changes, DiskUsage usage, Lazy<DiskLoad> load)
+    private IEnumerable<PartitionMove> DequeuePlannedMoves()
+    {
+        while (_plannedMoves.TryDequeue(out var move))
+        {
+            yield return move;
+        }
+    }
+
+    /// <param name="moves">Read only as far as moves can start.</param>
+    private List<IMessage> StartMoves(
+        MetadataImage image,
+        PartitionChanges changes,
+        IEnumerable<PartitionMove> moves,
+        DiskUsage usage,
+        Lazy<DiskLoad> load)
     {
         var records = new List<IMessage>();
-        var freeSlots = _plannedMoves.Count == 0
-            ? 0
-            : BalancerSettings.PartitionsInFlight(image) - CountRunningReassignments(image);
-        while (freeSlots > 0 && records.Count < MaxChangesPerCall && _plannedMoves.TryDequeue(out var move))
+        var freeSlots = BalancerSettings.PartitionsInFlight(image) - CountRunningReassignments(image);
+        using var remaining = moves.GetEnumerator();
+        while (freeSlots > 0 && records.Count < MaxChangesPerCall && remaining.MoveNext())
         {
+            var move = remaining.Current;
             var size = usage.SizeOf(move.TopicId, move.Partition);
             if (CreateStartRecord(image, changes, move) is not { } record
                 || !TryBookRoom(image, load.Value, move, size))

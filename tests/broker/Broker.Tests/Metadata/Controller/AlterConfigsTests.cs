@@ -139,9 +139,9 @@ public sealed class AlterConfigsTests
     [Theory]
     [InlineData("1", Set, "3", ErrorCode.InvalidConfig)]
     [InlineData("1", Delete, null, ErrorCode.InvalidConfig)]
-    [InlineData("", Delete, null, ErrorCode.InvalidConfig)]
+    [InlineData("", Delete, null, ErrorCode.None)]
     [InlineData("", Set, "3", ErrorCode.None)]
-    public void With_eligible_leader_replicas_min_insync_replicas_must_stay_set_cluster_wide(
+    public void With_eligible_leader_replicas_min_insync_replicas_cannot_differ_between_brokers(
         string broker, sbyte operation, string? value, ErrorCode expected)
     {
         var request = Request(
@@ -151,15 +151,6 @@ public sealed class AlterConfigsTests
             new FeatureLevelRecord { Name = Features.EligibleLeadersName, FeatureLevel = 1 },
             Images.Config(ConfigResource.AllBrokers, "min.insync.replicas", "2"));
         Assert.Equal(expected, Error(AlterConfigsDecision.Decide(image, request, Decisions.Context())));
-        // The legacy AlterConfigs request is rejected too, because it would delete the settings that it omits.
-        var replacing = new AlterConfigsRequest
-        {
-            Resources = [new() { ResourceType = (sbyte)ConfigResourceType.Broker, ResourceName = "", Configs = [] }]
-        };
-        Assert.Equal(
-            ErrorCode.InvalidConfig,
-            ((AlterConfigsResponse)AlterConfigsDecision.Decide(image, replacing, Decisions.Context()).Response)
-                .Responses[0].ErrorCode);
     }
 
     [Theory]

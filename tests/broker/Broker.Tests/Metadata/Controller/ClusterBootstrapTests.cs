@@ -36,8 +36,7 @@ public sealed class ClusterBootstrapTests
         Assert.Equal(
             [metadata, transactions, eligibleLeaders, shares],
             names.Select(name => (int)image.Features.GetValueOrDefault(name)));
-        Assert.Equal(
-            eligibleLeaders == 1, image.ConfigOf(ConfigResource.AllBrokers).ContainsKey("min.insync.replicas"));
+        Assert.Empty(image.ConfigOf(ConfigResource.AllBrokers));
     }
 
     [Theory]

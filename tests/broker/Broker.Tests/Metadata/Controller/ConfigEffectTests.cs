@@ -93,16 +93,15 @@ public sealed class ConfigEffectTests
     }
 
     [Theory]
-    [InlineData(TopicNames.ConsumerOffsets, "min.insync.replicas", "1", "2")]
-    [InlineData(TopicNames.ConsumerOffsets, "min.insync.replicas", "3", "3")]
     [InlineData(TopicNames.TransactionState, "transaction.state.log.min.isr", "3", "3")]
     [InlineData(TopicNames.ShareGroupState, "share.coordinator.state.topic.min.isr", "3", "3")]
-    public void An_internal_topic_gets_the_configured_min_ISR_once_it_has_enough_replicas(
+    public void An_internal_topic_gets_the_configured_min_ISR(
         string topic, string setting, string value, string expected)
     {
         var image = Images.WithBrokers((1, null), (2, null), (3, null))
             .Apply(Images.Topic(topic, Images.Orders), Images.Partition(Images.Orders, 0, 1, 2, 3));
-        var records = InternalTopics.Reconcile(image, Decisions.Context(new StaticSettings([new(setting, value)])));
+        var context = Decisions.Context(new StaticSettings([new(setting, value)]));
+        var records = MinInSyncDecisions.Reconcile(image, context);
         Assert.Equal(expected, Assert.IsType<ConfigRecord>(Assert.Single(records)).Value);
     }
 

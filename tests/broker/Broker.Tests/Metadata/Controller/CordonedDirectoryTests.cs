@@ -1,3 +1,4 @@
+using Milena.Broker.Tests.Metadata.Controller.Balancing;
 using Milena.Metadata.Controller;
 using Milena.Metadata.Image;
 using Milena.Model;
@@ -158,10 +159,11 @@ public sealed class CordonedDirectoryTests
             Images.Topic(TopicNames.ConsumerOffsets, Images.Orders),
             Images.Partition(Images.Orders, 0, 2),
             Images.Partition(Images.Orders, 1, 1));
-        image = image.Apply([.. InternalTopics.Reconcile(image, Decisions.Context())]);
+        var cluster = BalancedCluster.Of(image);
+        cluster.RunUntilIdle();
         Assert.Equal(
             ["2,3", "1,2,3"],
-            image.FindTopic(TopicNames.ConsumerOffsets)!.Partitions.Select(
+            cluster.Image.FindTopic(TopicNames.ConsumerOffsets)!.Partitions.Select(
                 partition => string.Join(',', partition.Replicas.Order())));
     }
 

@@ -2,6 +2,7 @@ using Milena.Metadata.Controller;
 using Milena.Metadata.Image;
 using Milena.Model;
 using Milena.Protocol;
+using Milena.Settings;
 
 namespace Milena.Broker.Tests.Metadata.Controller;
 
@@ -126,7 +127,7 @@ public sealed class FeatureUpdateTests
     }
 
     [Theory]
-    [InlineData(null, "1")]
+    [InlineData(null, "2")]
     [InlineData("3", "3")]
     public void Enabling_eligible_leaders_replaces_per_broker_min_insync_replicas_with_a_cluster_wide_value(
         string? before, string after)
@@ -137,8 +138,9 @@ public sealed class FeatureUpdateTests
             broker, Images.Config(ConfigResource.Broker(1), "min.insync.replicas", "2"),
             Images.Config(ConfigResource.Broker(9), "min.insync.replicas", "2"),
             Images.Config(ConfigResource.AllBrokers, "min.insync.replicas", before));
+        var context = Decisions.Context(new StaticSettings([new("min.insync.replicas", "2")]));
         var decision = UpdateFeaturesDecision.Decide(
-            image, Request((Features.EligibleLeadersName, 1, Upgrade)), Decisions.Context());
+            image, Request((Features.EligibleLeadersName, 1, Upgrade)), context);
         image = image.Apply([.. decision.Records]);
         Assert.Equal(1, image.Features[Features.EligibleLeadersName]);
         Assert.Equal([new("min.insync.replicas", after)], Assert.Single(image.Configs).Value);

@@ -9,6 +9,22 @@ public sealed class ConfigResolverTests
     private static readonly SettingDefinition Retention = SettingTable.Topic.Find("retention.ms")!;
 
     [Fact]
+    public void A_topic_with_a_key_index_inherits_no_retention_and_keeps_its_own()
+    {
+        var events = ConfigResource.Topic("events");
+        var configs = new ConfigResolver(new StaticSettings([new("log.retention.hours", "1")]), brokerId: 1);
+        var image = Images.Of(
+            Images.Config(events, "milena.key.index", "true"),
+            Images.Config(ConfigResource.AllBrokers, "log.retention.bytes", "5"));
+        var resolved = configs.Topic(image, events.Name, Retention);
+        Assert.Equal(("-1", ConfigSource.Default), (resolved.Value, resolved.Source));
+        Assert.Equal("-1", configs.TopicValue(image, events.Name, "retention.bytes"));
+
+        image = image.Apply(Images.Config(events, Retention.Name, "7"));
+        Assert.Equal("7", configs.TopicValue(image, events.Name, Retention.Name));
+    }
+
+    [Fact]
     public void The_most_specific_config_source_wins_and_synonyms_are_reported()
     {
         var configs = new ConfigResolver(new StaticSettings([new("log.retention.hours", "2")]), brokerId: 1);

@@ -56,10 +56,10 @@ public sealed class BrokerDrainTests
             Clusters.DecommissionRecord(2),
             Images.Topic(TopicNames.ConsumerOffsets, Images.Orders),
             Images.Partition(Images.Orders, 0, 1));
-        Assert.Empty(InternalTopics.Reconcile(image, Decisions.Context()));
-        Assert.Single(
-            InternalTopics.Reconcile(
-                image.Apply(Clusters.DecommissionRecord(2, isLeaving: false)), Decisions.Context()));
+        var cluster = BalancedCluster.Of(image);
+        Assert.Equal(0, cluster.RunBalancer());
+        cluster.Apply(Clusters.DecommissionRecord(2, isLeaving: false));
+        Assert.Equal(1, cluster.RunBalancer());
     }
 
     [Fact]
