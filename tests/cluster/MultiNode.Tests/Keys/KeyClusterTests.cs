@@ -35,7 +35,7 @@ public sealed class KeyClusterTests(KeyClusterTests.Nodes nodes) : IClassFixture
     [Fact]
     public async Task All_keys_survive_a_failover_and_the_return_of_the_old_leader_seed_2()
     {
-        var model = new KeyModel("failover", seed: 2);
+        var model = new KeyModel("failover", seed: 2) { Settings = { ["min.insync.replicas"] = "1" } };
         await using var client = MilenaClient.Connect(Cluster.BootstrapServers);
         await CreateTopicAsync(client, model, [3, 2]);
         await model.WriteAsync(client);

@@ -13,7 +13,8 @@ public sealed class ReassignmentTests
     [Fact]
     public async Task A_reassignment_copies_all_records_to_a_new_node_and_deletes_the_old_replicas()
     {
-        await using var cluster = await InProcessCluster.StartedAsync(3);
+        // At the end, the new replica takes a write alone.
+        await using var cluster = await InProcessCluster.StartedAsync(3, "--set", "min.insync.replicas=1");
         Assert.Equal(ErrorCode.None, cluster.CreateTopic(1, Topic, replicationFactor: 3).ErrorCode);
         await cluster.UntilProducedAsync(2, Topic);
         await cluster.StartAsync(4);

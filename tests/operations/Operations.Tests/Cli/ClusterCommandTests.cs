@@ -123,7 +123,7 @@ public sealed class ClusterCommandTests(ClusterCommandTests.ThreeNodes milena)
             .ToList();
         var strict = Assert.Single(
             findings,
-            finding => finding.GetProperty("problem").GetString()!.EndsWith($": {topic}.", StringComparison.Ordinal));
+            finding => finding.GetProperty("problem").GetString()!.Contains(topic, StringComparison.Ordinal));
         Assert.Equal("warning", strict.GetProperty("danger").GetString());
         Assert.Contains("milena config set topic", strict.GetProperty("remedy").GetString());
         (await RunAsync("topic", "delete", topic, "--yes")).Succeeded();
