@@ -6,6 +6,8 @@ namespace Milena.Operations.Backup;
 /// <summary>Backs up and restores cluster-wide broker settings and group settings.</summary>
 internal static class ClusterSettings
 {
+    private const string MinInSyncReplicas = "min.insync.replicas";
+
     /// <param name="before">The settings of the last run. Those that cannot be read now are kept.</param>
     /// <param name="missing">Receives messages about settings that cannot be read.</param>
     public static async Task<IReadOnlyList<BackupSettings>> ReadAsync(
@@ -71,20 +73,19 @@ internal static class ClusterSettings
         var results = await admin.AlterConfigsAsync(changes, cancellation: cancellation).ConfigureAwait(false);
         notes.AddRange(results.Errors.Values.Select(error => error.Message));
 
+        // Releases before 0.6.0 stored a cluster-wide 1 by themselves.
         IReadOnlyCollection<ConfigChange> ToConfigChanges(BackupSettings saved) =>
             [
-                .. saved.Settings.Select(
-                    setting =>
-                        ConfigChange.Set(setting.Key, CapMinInSyncReplicas(setting.Key, setting.Value, brokers))),
+                .. saved.Settings.Where(setting => setting is not { Key: MinInSyncReplicas, Value: "1" })
+                    .Where(setting => !NeedsMoreReplicas(setting, brokers))
+                    .Select(setting => ConfigChange.Set(setting.Key, setting.Value)),
             ];
     }
 
     /// <summary>
-    /// Caps <c>min.insync.replicas</c> at the number of replicas. With a higher value, producers could not write.
+    /// Whether this is a <c>min.insync.replicas</c> above the number of replicas. It is not restored: Kafka would take
+    /// no writes with it, and a lower value would stay when the cluster grows.
     /// </summary>
-    public static string CapMinInSyncReplicas(string setting, string value, int replicas)
-    {
-        var isTooHigh = setting == "min.insync.replicas" && int.TryParse(value, out var number) && number > replicas;
-        return isTooHigh ? $"{replicas}" : value;
-    }
+    public static bool NeedsMoreReplicas(KeyValuePair<string, string> setting, int replicas) =>
+        setting.Key == MinInSyncReplicas && int.TryParse(setting.Value, out var number) && number > replicas;
 }

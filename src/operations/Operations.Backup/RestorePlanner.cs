@@ -8,6 +8,8 @@ namespace Milena.Operations.Backup;
 /// <param name="notes">Receives a sentence for each difference from the backup.</param>
 internal sealed class RestorePlanner(AdminClient admin, RestoreOptions options, int brokerCount, List<string> notes)
 {
+    private const int DefaultReplicas = 3;
+
     /// <returns>A plan for each topic that an earlier run has not completed.</returns>
     /// <exception cref="BackupException">An existing topic cannot take the records of the backup.</exception>
     public async Task<List<TopicRestorePlan>> PlanTopicsAsync(List<BackupTopic> topics, CancellationToken cancellation)
@@ -260,12 +262,13 @@ internal sealed class RestorePlanner(AdminClient admin, RestoreOptions options, 
             notes.Add(
                 $"{topic.Name} has {replicas} in place of {topic.Replicas} replicas, "
                     + "since the cluster has no more brokers.");
-            settings = settings.ToDictionary(
-                setting => setting.Key,
-                setting => ClusterSettings.CapMinInSyncReplicas(setting.Key, setting.Value, replicas));
+            settings = settings.Where(setting => !ClusterSettings.NeedsMoreReplicas(setting, replicas)).ToDictionary();
         }
 
-        return new NewTopic(topic.Name, topic.Partitions.Count, replicas) { Configs = settings };
+        // A factor that nobody may have chosen is left to the cluster, which then adds replicas as brokers join.
+        var mayBeUnchosen = topic.Replicas == 1 || (replicas < topic.Replicas && replicas < DefaultReplicas);
+        var factor = takesHiddenSettings && mayBeUnchosen ? (int?)null : replicas;
+        return new NewTopic(topic.Name, topic.Partitions.Count, factor) { Configs = settings };
     }
 
     private void NoteDifferences(TopicRestorePlan plan)

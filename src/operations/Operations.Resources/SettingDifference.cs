@@ -51,7 +51,7 @@ internal sealed class SettingDifference
             RecordDataLossRisk(owner, name, current.GetValueOrDefault(name), value.Text);
         }
 
-        // Never prune the cluster-wide min.insync.replicas: the controller creates it and refuses to remove it.
+        // Never prune the cluster-wide min.insync.replicas: the controller copies it from its configuration file.
         if (owner == ConfigResource.AllBrokers)
         {
             explicitSettings.Remove("min.insync.replicas");

@@ -3,6 +3,7 @@ using Milena.Client;
 using Milena.Model;
 using Milena.Operations.Access;
 using Milena.Operations.Topics;
+using Milena.Settings;
 
 namespace Milena.Operations.Resources;
 
@@ -18,10 +19,11 @@ internal sealed partial class TopicResources(ResourceServers servers)
         var names = (await ListUserTopicsAsync(cancellation)).ConvertAll(topic => topic.Name);
         var described = await servers.Admin.DescribeTopicsAsync(names, cancellation: cancellation);
         var settings = await ReadSettingsAsync(names, cancellation);
+        var growing = await FindGrowingTopicsAsync(names, cancellation);
         return names.ConvertAll(name => new TopicResource(
             name,
             described[name].Partitions.Count,
-            GetReplicationFactor(described[name]),
+            growing.Contains(name) ? null : GetReplicationFactor(described[name]),
             SettingDifference.Export(ConfigResource.Topic(name), settings[name])));
     }
 
@@ -163,6 +165,19 @@ internal sealed partial class TopicResources(ResourceServers servers)
 
         // Delete by id, to spare a topic that was recreated under this name after the plan was made.
         return servers.Admin.DeleteTopicAsync(topic.Id, cancellation);
+    }
+
+    /// <summary>The topics whose number of replicas follows the cluster's size, so a file must not fix it.</summary>
+    private async Task<HashSet<string>> FindGrowingTopicsAsync(List<string> topics, CancellationToken cancellation)
+    {
+        const string setting = TopicSettingRules.TargetReplicationFactor;
+        var described = await servers.Admin.DescribeConfigsAsync(
+            topics.Select(ConfigResource.Topic), [setting], cancellation: cancellation);
+        described.ThrowIfFailed();
+        var defaultTarget = StaticSettings.Defaults.GetString("default.replication.factor");
+        return described.Values.Where(topic => topic.Value.GetValueOrDefault(setting)?.Value == defaultTarget)
+            .Select(topic => topic.Key.Name)
+            .ToHashSet();
     }
 
     /// <summary>Uses the minimum, because a partition has extra replicas while it is being reassigned.</summary>

@@ -7,7 +7,7 @@ namespace Milena.Replication;
 /// The metadata that a topic's replicas get: the replicas and leader of each partition, and the topic's settings.
 /// </summary>
 public sealed record PublishedTopic(
-    TopicImage Topic, LogSettings Settings, int MinInSyncReplicas, MirrorRole? Mirror = null);
+    TopicImage Topic, LogSettings Settings, int? MinInSyncReplicas, MirrorRole? Mirror = null);
 
 /// <summary>
 /// The metadata last sent to each topic's replicas, so that a change is sent only to the replicas that it affects.

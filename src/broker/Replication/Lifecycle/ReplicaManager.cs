@@ -1,6 +1,7 @@
 using Akka.Actor;
 using Akka.Event;
 using Milena.Metadata.Controller;
+using Milena.Metadata.Configs;
 using Milena.Metadata.Image;
 using Milena.Model;
 using Milena.Settings;
@@ -184,7 +185,7 @@ public sealed class ReplicaManager : ReceiveActor, IWithTimers
     private void ApplyTopicMetadata(MetadataImage image, TopicImage topic)
     {
         var published = new PublishedTopic(
-            topic, _host.Metadata.SettingsOf(topic.Name), _host.Metadata.MinInSyncReplicasOf(image, topic.Name),
+            topic, _host.Metadata.SettingsOf(topic.Name), _host.Metadata.FindMinInSyncReplicas(image, topic.Name),
             MirrorRole.Of(image.Mirrors.Find(topic.Id)));
         foreach (var index in _published.Publish(published))
         {
@@ -215,7 +216,7 @@ public sealed class ReplicaManager : ReceiveActor, IWithTimers
         var role = new ReplicaActor.Assign(
             published.Topic.Partitions[index],
             _host.Metadata.ForPartition(published.Settings, partition),
-            published.MinInSyncReplicas,
+            MinInSyncReplicas.Of(published.Topic.Partitions[index], published.MinInSyncReplicas),
             published.Mirror);
         if (_startQueue.Find(id) is { } start)
         {

@@ -94,9 +94,6 @@ public sealed class LogSettingsSource(MetadataStore metadata, ConfigResolver con
         };
     }
 
-    public int MinInSyncReplicas(MetadataImage image, string topic) =>
-        int.Parse(configs.TopicValue(image, topic, "min.insync.replicas") ?? "1", CultureInfo.InvariantCulture);
-
     private static TimestampType ParseTimestampType(string text) =>
         text == "LogAppendTime" ? TimestampType.LogAppendTime : TimestampType.CreateTime;
 

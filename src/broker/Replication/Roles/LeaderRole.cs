@@ -166,7 +166,7 @@ internal sealed class LeaderRole(
 
         // The controller decided with a min.insync.replicas that is in the metadata by now, but may not have reached
         // this actor yet.
-        leader.RaiseMinInSyncReplicas(host.MinInSyncReplicasOf(replica.TopicPartition.Topic));
+        leader.RaiseMinInSyncReplicas(host.MinInSyncReplicasOf(replica.TopicPartition));
         leader.OnResponse(responded.Proposal, responded.Response, host.NowMs);
         if (responded.Response.Error != ErrorCode.None)
         {
