@@ -155,7 +155,11 @@ public sealed partial class ReplicaActor
     /// <param name="Reply">Not completed if the actor stops first.</param>
     public sealed record AppendFetched(
         FetchPosition At, ReadOnlyMemory<byte> Batches, long HighWatermark, long LogStartOffset,
-        TaskCompletionSource<FollowResult> Reply) : INoSerializationVerificationNeeded;
+        TaskCompletionSource<FollowResult> Reply) : INoSerializationVerificationNeeded
+    {
+        /// <summary>The <see cref="LogSlice.Age"/> of the batches at the leader; zero if it has sent none.</summary>
+        public TimeSpan Age { get; init; }
+    }
 
     /// <summary>
     /// This log diverges from the leader's: drop the records that the leader does not have (KIP-279, KIP-595).

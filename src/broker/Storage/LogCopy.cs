@@ -154,7 +154,7 @@ public sealed class LogCopy(Log source, Log target)
                 return false;
             }
 
-            var result = target.AppendAsFollower(buffer.AsSpan(0, bytesRead));
+            var result = target.AppendCopy(buffer.AsSpan(0, bytesRead), leaderEpoch: int.MaxValue, slice.Age);
             if (result.Error != ErrorCode.None)
             {
                 throw new InvalidDataException(result.Message);

@@ -32,6 +32,9 @@ public sealed record LogSettings
     /// <summary><see cref="Unlimited"/> keeps records whatever their age.</summary>
     public long RetentionMs { get; init; } = 7 * 24 * 3_600_000L;
 
+    /// <summary>Whether only timestamps decide a record's age, as in Kafka, and not its arrival too.</summary>
+    public bool RetentionByTimestamp { get; init; }
+
     /// <summary><see cref="Unlimited"/> keeps records whatever the log's size.</summary>
     public long RetentionBytes { get; init; } = Unlimited;
 
@@ -129,6 +132,10 @@ public sealed record LogSettings
                 GetStricterLimit(LocalRetentionBytes, RetentionBytes));
         }
     }
+
+    /// <summary>The time from which retention counts, for records with this largest timestamp and arrival.</summary>
+    public long GetRetentionStartMs(long timestampMs, long arrivalMs) =>
+        RetentionByTimestamp ? timestampMs : Math.Max(timestampMs, arrivalMs);
 
     /// <summary>The lower of two limits, where a negative value sets no limit of its own.</summary>
     private static long GetStricterLimit(long localLimit, long totalLimit)

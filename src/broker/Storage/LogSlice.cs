@@ -30,9 +30,16 @@ public sealed class LogSlice : IRecordsSource
         _file = segment.File;
         _position = position;
         Length = length;
+        ArrivalMs = segment.ArrivalMs;
     }
 
     public int Length { get; }
+
+    /// <summary>A time by which all these records had reached the partition.</summary>
+    public long ArrivalMs { get; }
+
+    /// <summary>The time since <see cref="ArrivalMs"/>.</summary>
+    public TimeSpan Age => TimeSpan.FromMilliseconds(_segments.Folder.Environment.NowMs - ArrivalMs);
 
     public bool IsInMemory => _buffered is not null;
 

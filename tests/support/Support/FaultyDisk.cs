@@ -223,6 +223,22 @@ public sealed class FaultyDisk(DiskRules rules) : IDisk
         }
     }
 
+    public long? GetWriteTimeMs(string path)
+    {
+        lock (_lock)
+        {
+            return _files.GetValueOrDefault(path)?.WriteTimeMs;
+        }
+    }
+
+    public void TrySetWriteTime(string path, long timeMs)
+    {
+        lock (_lock)
+        {
+            _files.GetValueOrDefault(path)?.WriteTimeMs = timeMs;
+        }
+    }
+
     public void CreateFolder(string path)
     {
         rules.CheckName(path);

@@ -23,6 +23,9 @@ internal sealed class FaultyFile(string path)
     /// <summary>Stands for the modification time, which <see cref="Corrupt"/> leaves alone.</summary>
     public long ChangeCount { get; private set; }
 
+    /// <summary>The modification time that was set. Null after a change, because this disk has no clock.</summary>
+    public long? WriteTimeMs { get; set; }
+
     public int Read(int position, Span<byte> destination)
     {
         var count = Math.Clamp(Length - position, 0, destination.Length);
@@ -115,6 +118,7 @@ internal sealed class FaultyFile(string path)
     private void Apply(Change change)
     {
         ChangeCount++;
+        WriteTimeMs = null;
         if (change.Bytes is not { } bytes)
         {
             Resize(change.Length);

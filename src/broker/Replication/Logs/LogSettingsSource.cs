@@ -46,6 +46,7 @@ public sealed class LogSettingsSource(MetadataStore metadata, ConfigResolver con
             Preallocate = bool.Parse(GetString("preallocate")),
             FileDeleteDelayMs = GetLong("file.delete.delay.ms"),
             RetentionMs = GetRetentionLimit("retention.ms"),
+            RetentionByTimestamp = bool.Parse(GetString("milena.retention.by.timestamp")),
             RetentionBytes = GetRetentionLimit("retention.bytes"),
             RemoteStorageEnable = isTiered,
             RemoteLogCopyDisable = bool.Parse(GetString("remote.log.copy.disable")),

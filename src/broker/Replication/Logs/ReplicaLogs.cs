@@ -95,7 +95,8 @@ public sealed class ReplicaLogs(
         var partition = new TopicPartition(topic.Name, id.Partition);
         var log = directories.Find(partition, id.TopicId)
             ?? directories.Open(
-                partition, id.TopicId, metadata.SettingsOf(partition), assignedDirectory, GetDirectoriesToAvoid(image));
+                partition, id.TopicId, metadata.SettingsOf(partition), assignedDirectory, GetDirectoriesToAvoid(image),
+                space);
         if (_missingLogEndOffsets.TryRemove(id, out var expectedEndOffset) && !KnowsOfLoss(log, expectedEndOffset))
         {
             log.MarkIncomplete(expectedEndOffset);

@@ -11,7 +11,7 @@ namespace Milena.Replication;
 internal sealed class TieredEndCheck(
     TierMaintenance tiers, ReplicaMetadata metadata, ReplicaRepairs repairs, ILogger logger)
 {
-    /// <summary>How long a log that knows of no loss waits for its turn, and then for a slow store.</summary>
+    /// <summary>How long a log that may lead unchecked waits for its turn, and then for a slow store.</summary>
     private static readonly TimeSpan MaxWait = TimeSpan.FromSeconds(30);
 
     /// <summary>Starts a shorter log over at the store's end, if the store has the log's records.</summary>
@@ -22,14 +22,14 @@ internal sealed class TieredEndCheck(
     {
         var end = new EpochEnd(replica.Log.LeaderEpochs.Latest ?? int.MinValue, replica.Log.LogEndOffset);
         var tail = metadata.DescribeTail(replica.Id, end);
-        var hasLostEnd = ReplicaRepairs.FindLostEnd(replica.Log) is not null;
+        var mustWait = !MayLeadUnchecked(replica, takeover);
         TierEnd storeEnd;
         try
         {
-            var timeout = hasLostEnd ? Timeout.InfiniteTimeSpan : MaxWait;
+            var timeout = mustWait ? Timeout.InfiniteTimeSpan : MaxWait;
             storeEnd = await tiers.FindEndAsync(replica, tail, timeout, repairs.Stopping).ConfigureAwait(false);
         }
-        catch (TierStoreException) when (hasLostEnd)
+        catch (TierStoreException) when (mustWait)
         {
             // The store's failure has its own warning and alert.
             return false;
@@ -58,6 +58,17 @@ internal sealed class TieredEndCheck(
 
         ReplicationEvents.ContinuesAfterTier(logger, replica.TopicPartition, storeEnd.Offset);
         return true;
+    }
+
+    /// <summary>
+    /// An old copy of a disk looks complete, and would give new records the offsets of tiered ones. So a log leads
+    /// without the store's response only if the user has accepted a loss.
+    /// </summary>
+    private bool MayLeadUnchecked(Replica replica, Takeover takeover)
+    {
+        var acceptsLoss = takeover.AllowsUncleanElection
+            || repairs.PartitionsAcceptingAnyLoss.Contains(replica.TopicPartition);
+        return acceptsLoss && ReplicaRepairs.FindLostEnd(replica.Log) is null;
     }
 
     private static Task<bool> TryLeaveCheckToLeaderAsync(

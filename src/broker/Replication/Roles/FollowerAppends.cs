@@ -157,7 +157,7 @@ internal sealed class FollowerAppends(
         {
             AlignEmptyLog(batches);
             host.Repairs.WithdrawFoundMarkers(replica, batches);
-            var result = log.AppendAsFollower(batches, fetched.At.LeaderEpoch);
+            var result = log.AppendCopy(batches, fetched.At.LeaderEpoch, fetched.Age);
             if (result.Error != ErrorCode.None)
             {
                 logger.Warning("{0} in epoch {1}: the leader's batches at offset {2} are rejected: {3}",

@@ -36,6 +36,12 @@ public interface IDisk
     /// <summary>Bytes of the file; 0 when it is missing.</summary>
     long FileLength(string path);
 
+    /// <summary>The file's modification time in milliseconds since 1970; null if it is missing or has none.</summary>
+    long? GetWriteTimeMs(string path);
+
+    /// <summary>Sets the file's modification time. Where that fails, the file keeps that of its last write.</summary>
+    void TrySetWriteTime(string path, long timeMs);
+
     /// <summary>Creates the folder and its parents; nothing happens when it exists.</summary>
     void CreateFolder(string path);
 

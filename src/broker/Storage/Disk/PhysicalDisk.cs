@@ -38,6 +38,24 @@ public sealed class PhysicalDisk : IDisk
         return file.Exists ? file.Length : 0;
     }
 
+    public long? GetWriteTimeMs(string path)
+    {
+        var file = new FileInfo(path);
+        return file.Exists ? new DateTimeOffset(file.LastWriteTimeUtc).ToUnixTimeMilliseconds() : null;
+    }
+
+    public void TrySetWriteTime(string path, long timeMs)
+    {
+        try
+        {
+            File.SetLastWriteTimeUtc(path, DateTime.UnixEpoch.AddMilliseconds(timeMs));
+        }
+        catch (Exception error) when (error.IsDiskError())
+        {
+            // Only a file's owner may set its time, and some shares let nobody. A failed disk fails the next write.
+        }
+    }
+
     public void CreateFolder(string path)
     {
         // A mkdir locks the parent even if the folder exists, and logs are loaded in parallel.
