@@ -36,9 +36,12 @@ internal sealed class LogRetention(
         {
             var now = folder.Environment.NowMs;
             segments.DeleteFilesDue();
-            // Roll an expired active segment: only sealed segments are copied to tiered storage, and an idle topic
-            // would never seal it.
-            if (folder.Settings.RemoteStorageEnable && segments.Active.Size > 0 && IsTooOld(segments.Active, now))
+            foreach (var segment in segments.All)
+            {
+                segment.LimitArrival(now);
+            }
+
+            if (MustRollToExpire(now))
             {
                 appender.RollAt(offsets.End);
             }
@@ -97,10 +100,38 @@ internal sealed class LogRetention(
         return count;
     }
 
+    private bool MustRollToExpire(long now)
+    {
+        var active = segments.Active;
+        if (active.Size == 0)
+        {
+            return false;
+        }
+
+        // Only sealed segments are copied to tiered storage, and an idle topic would never seal this one.
+        if (IsTooOld(active, now))
+        {
+            return folder.Settings.RemoteStorageEnable;
+        }
+
+        // Appends measure segment.ms by timestamps. If these are old and stand still, each append would renew the
+        // segment's retention for ever. The segment began no earlier than the last arrival in the one before.
+        var hasDeletePolicy = folder.Settings.CleanupPolicy.HasFlag(CleanupPolicies.Delete);
+        var isRecentlyRolled = segments.All is [.., var previous, _]
+            && now - previous.ArrivalMs <= folder.Settings.SegmentMs;
+        return hasDeletePolicy && HasExpired(active.RetentionTimestamp(active.CreatedMs), now) && !isRecentlyRolled;
+    }
+
     private bool IsTooOld(Segment segment, long now)
     {
+        var timestampMs = segment.RetentionTimestamp(segment.ArrivalMs);
+        return HasExpired(folder.Settings.GetRetentionStartMs(timestampMs, segment.ArrivalMs), now);
+    }
+
+    private bool HasExpired(long startMs, long now)
+    {
         var retentionMs = folder.Settings.RetentionHere.Ms;
-        return retentionMs >= 0 && now - segment.RetentionTimestamp(segment.CreatedMs) > retentionMs;
+        return retentionMs >= 0 && now - startMs > retentionMs;
     }
 
     private void MoveLogStartTo(long offset)

@@ -16,7 +16,7 @@ internal sealed class LogSegments(LogFolder folder, LogOffsets offsets, Segment[
 
     /// <summary>Released segments whose files could not be deleted because of a resource shortage.</summary>
     private ImmutableStack<Segment> _postponedDeletions = [];
-    private volatile Segment[] _segments = loaded;
+    private volatile Segment[] _segments = LoadArrivals(loaded, folder.Environment.NowMs);
     private int _truncations;
 
     public LogFolder Folder => folder;
@@ -119,6 +119,7 @@ internal sealed class LogSegments(LogFolder folder, LogOffsets offsets, Segment[
     /// </remarks>
     public void Publish(long logEndOffset, int size)
     {
+        Active.TrackArrival(folder.Environment.NowMs);
         offsets.End = logEndOffset;
         Active.Publish(size);
     }
@@ -183,6 +184,8 @@ internal sealed class LogSegments(LogFolder folder, LogOffsets offsets, Segment[
         var index = Array.IndexOf(_segments, old[0]);
         try
         {
+            InheritArrival(old.ToArray(), replacements);
+
             // Rename the last replacement first. A .swap file at an old base offset makes recovery delete the old
             // segment, so the later replacements with the rest of its records must exist by then.
             foreach (var segment in Enumerable.Reverse(replacements))
@@ -313,6 +316,27 @@ internal sealed class LogSegments(LogFolder folder, LogOffsets offsets, Segment[
             }
         }
         _markedForDeletion.Clear();
+    }
+
+    private static Segment[] LoadArrivals(Segment[] segments, long nowMs)
+    {
+        foreach (var segment in segments)
+        {
+            segment.LoadArrival(nowMs);
+        }
+
+        return segments;
+    }
+
+    private void InheritArrival(Segment[] old, Segment[] replacements)
+    {
+        // A repair can bring back the records of a lost file, whose arrival is unknown.
+        var mayGainRecords = Array.Exists(old, segment => segment.IsDamaged);
+        var arrivalMs = mayGainRecords ? folder.Environment.NowMs : old.Max(segment => segment.ArrivalMs);
+        foreach (var segment in replacements)
+        {
+            segment.SetArrival(arrivalMs);
+        }
     }
 
     private void CloseOrDeleteFiles(Segment segment)

@@ -26,6 +26,8 @@ internal sealed class Segment
     private volatile ReadPositions _readPositions;
     private volatile RecentChecks? _recentChecks;
     private long _largestTimestamp = RecordBatchHeader.None;
+    private long _arrivalMs;
+    private bool _isArrivalStored = true;
     private int _bytesSinceIndexEntry;
 
     /// <param name="mark">A suffix for the file names while the segment is not yet part of the log.</param>
@@ -35,6 +37,7 @@ internal sealed class Segment
         Folder = folder;
         BaseOffset = baseOffset;
         CreatedMs = createdMs;
+        _arrivalMs = createdMs;
         _readPositions = new ReadPositions(baseOffset);
         File = new LazyFile(disk, GetFilePath(LogFiles.LogSuffix) + mark);
         Offsets = new OffsetIndex(disk, GetFilePath(LogFiles.IndexSuffix) + mark, baseOffset);
@@ -59,6 +62,12 @@ internal sealed class Segment
 
     /// <summary>-1 when the segment has no timestamps.</summary>
     public long LargestTimestamp => Volatile.Read(ref _largestTimestamp);
+
+    /// <summary>
+    /// A time by which all records of the segment had reached the partition. It may be late, but not early. On disk it
+    /// is the modification time of the records' file, which each append sets without a further write.
+    /// </summary>
+    public long ArrivalMs => Volatile.Read(ref _arrivalMs);
 
     /// <summary>Last offset of the first batch with the largest timestamp.</summary>
     public long OffsetOfLargestTimestamp { get; private set; }
@@ -99,7 +108,7 @@ internal sealed class Segment
         return false;
     }
 
-    /// <summary>The time of the segment's last write as retention sees it, in milliseconds.</summary>
+    /// <summary>The largest timestamp, or the fallback if the segment has none.</summary>
     public long RetentionTimestamp(long fallbackMs) => LargestTimestamp >= 0 ? LargestTimestamp : fallbackMs;
 
     private string[] FilePaths => [File.Path, Offsets.File.Path, Times.File.Path, Transactions.File.Path];
@@ -127,6 +136,45 @@ internal sealed class Segment
     }
 
     public void Publish(int size) => _size = size;
+
+    /// <summary>Notes that records have just been written.</summary>
+    public void TrackArrival(long nowMs)
+    {
+        Volatile.Write(ref _arrivalMs, Math.Max(_arrivalMs, nowMs));
+        _isArrivalStored = false;
+    }
+
+    /// <summary>Gives copied records the arrival of their originals, also on disk.</summary>
+    public void SetArrival(long arrivalMs)
+    {
+        Volatile.Write(ref _arrivalMs, arrivalMs);
+        StoreArrival();
+    }
+
+    /// <summary>Reads the arrival of a recovered segment from its file.</summary>
+    public void LoadArrival(long nowMs)
+    {
+        Volatile.Write(ref _arrivalMs, _disk.GetWriteTimeMs(Path) ?? nowMs);
+        LimitArrival(nowMs);
+    }
+
+    /// <summary>
+    /// Corrects an arrival in the future, which a wrong clock has left, and which would keep the segment until then. A
+    /// clock that is behind the records' timestamps too is the wrong one itself.
+    /// </summary>
+    public void LimitArrival(long nowMs)
+    {
+        if (ArrivalMs > nowMs && LargestTimestamp <= nowMs)
+        {
+            Volatile.Write(ref _arrivalMs, nowMs);
+        }
+    }
+
+    private void StoreArrival()
+    {
+        _disk.TrySetWriteTime(Path, ArrivalMs);
+        _isArrivalStored = true;
+    }
 
     /// <summary>
     /// Asks the operating system to drop the bytes between two positions from the page cache. An empty range does
@@ -340,6 +388,12 @@ internal sealed class Segment
         if (trim)
         {
             CutToSize();
+            _isArrivalStored = false;
+        }
+
+        if (!_isArrivalStored)
+        {
+            StoreArrival();
         }
     }
 
@@ -398,6 +452,7 @@ internal sealed class Segment
         _truncated = true;
         _bytesSinceIndexEntry = 0;
         CutToSize();
+        StoreArrival();
         _readPositions = new ReadPositions(BaseOffset);
         RecentChecks.Forget(this);
         FirstTimestamp = null;

@@ -33,7 +33,7 @@ public sealed record TierObject(long Start, long End, int LeaderEpoch, int LastE
     /// </summary>
     public string IndexName(string folder) => folder + Name + IndexSuffix;
 
-    private string Name =>
+    internal string Name =>
         string.Create(
             CultureInfo.InvariantCulture, $"{Start:D20}_{End:D20}_{LeaderEpoch}_{LastEpoch}_{Timestamp}_{Bytes}");
 
@@ -49,7 +49,7 @@ public sealed record TierObject(long Start, long End, int LeaderEpoch, int LastE
             sizes.TryGetValue(tierObject.RecordsName(folder), out var size) && size == tierObject.Bytes;
     }
 
-    /// <param name="name">The name of the records, of the index, or of an unfinished upload of either.</param>
+    /// <param name="name">The name of the records, the index, the arrival mark, or an unfinished upload.</param>
     public static TierObject? TryParse(string folder, string name)
     {
         var nameWithoutSuffixes = name[folder.Length..].Split('.')[0];

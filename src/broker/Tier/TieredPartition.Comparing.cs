@@ -28,6 +28,16 @@ public sealed partial class TieredPartition
         return new TierEnd(endOffset, holdsLog);
     }
 
+    /// <summary>Whether the store has the records that precede a log, or a mark that they are deleted.</summary>
+    public static async Task<bool> ReachesLogAsync(
+        TierContext context, Guid topicId, Log log, CancellationToken cancellation)
+    {
+        var folder = TierObject.FolderOf(topicId, log.TopicPartition.Partition);
+        var stored = await context.Store.ListAsync(folder, cancellation).ConfigureAwait(false);
+        var tier = new TieredPartition(context, folder, log.TopicPartition.Topic, leaderEpoch: -1, stored, () => { });
+        return tier.ListedEndOffset >= log.LogStartOffset && tier.FindGap(log.LogStartOffset, log.Settings) is null;
+    }
+
     /// <summary>Sets <see cref="ConflictOffset"/> if the store continues a log beyond where it began to lead.</summary>
     /// <remarks>Call it before this object is used.</remarks>
     public async Task CheckFormerTailAsync(Log log, LogTail tail, CancellationToken cancellation)
@@ -153,7 +163,8 @@ public sealed partial class TieredPartition
         }
 
         var oldestKeptMs = Math.Max(0, _context.Time.GetUtcNow().ToUnixTimeMilliseconds() - log.Settings.RetentionMs);
-        return !log.FindByTimestamp(oldestKeptMs, offset).IsFound;
+        var hasRecentArrival = !log.Settings.RetentionByTimestamp && log.FindLastArrivalMs(offset) >= oldestKeptMs;
+        return !hasRecentArrival && !log.FindByTimestamp(oldestKeptMs, offset).IsFound;
     }
 
     private async Task CompareWithLogAsync(Log log, CancellationToken cancellation)

@@ -16,11 +16,13 @@ public sealed partial class TieredPartition
     private readonly List<string> _namesToDelete = [];
 
     /// <summary>
-    /// Stored names that are not in the map: leftovers of an interrupted leader, and objects that later objects cover.
+    /// Stored names that are not in the map: leftovers of an interrupted leader, objects that later objects cover, and
+    /// arrival marks.
     /// </summary>
     private readonly List<string> _unmappedNames;
     private readonly TierStart[] _startMarks;
     private readonly TierObject[] _listedObjects;
+    private readonly TierArrivals _arrivals;
     private TierMap _map;
     private long _copiedTo;
     private volatile bool _isStale;
@@ -51,6 +53,7 @@ public sealed partial class TieredPartition
         _givenUpEnds = [.. FindGivenUpEnds(folder, stored)];
 
         _listedObjects = [.. TierObject.In(folder, stored)];
+        _arrivals = new TierArrivals(folder, stored);
         _map = TierMap.Of(_listedObjects, _startMarks);
         TailEndOffset = FindEndOffset(new LogTail(EndOffset: 0, LastEpoch: int.MinValue));
         ListedEndOffset = _map.Parts.Select(part => part.To)
@@ -176,6 +179,7 @@ public sealed partial class TieredPartition
             }
 
             tierObject = new TierObject(start, end, LeaderEpoch, lastEpoch, timestamp, slice.Length);
+            await WriteArrivalMarkAsync(tierObject, slice.ArrivalMs, cancellation).ConfigureAwait(false);
             await UploadAndVerifyAsync(tierObject, slice, index, cancellation).ConfigureAwait(false);
         }
         catch
@@ -239,8 +243,27 @@ public sealed partial class TieredPartition
         _unwrittenExpiryMark = null;
     }
 
-    private static bool IsTooOld(TierObject tierObject, LogSettings settings, long nowMs) =>
-        settings.RetentionMs >= 0 && nowMs - tierObject.Timestamp > settings.RetentionMs;
+    /// <summary>Comes before the object, so that no leader finds the object without its mark.</summary>
+    private async Task WriteArrivalMarkAsync(TierObject tierObject, long arrivalMs, CancellationToken cancellation)
+    {
+        if (_arrivals.AddIfLate(tierObject, arrivalMs) is not { } name)
+        {
+            return;
+        }
+
+        if (!_unmappedNames.Contains(name))
+        {
+            _unmappedNames.Add(name);
+        }
+
+        await _context.Store.PutAsync(name, new MemoryStream([0], writable: false), cancellation).ConfigureAwait(false);
+    }
+
+    private bool IsTooOld(TierObject tierObject, LogSettings settings, long nowMs)
+    {
+        var startMs = settings.GetRetentionStartMs(tierObject.Timestamp, _arrivals.GetArrivalMs(tierObject));
+        return settings.RetentionMs >= 0 && nowMs - startMs > settings.RetentionMs;
+    }
 
     private long MeasurePartitionBytes(Log log)
     {
@@ -295,6 +318,10 @@ public sealed partial class TieredPartition
         var obsoleteNames = _unmappedNames.Where(IsObsolete).ToList();
         _namesToDelete.AddRange(obsoleteNames);
         _unmappedNames.RemoveAll(obsoleteNames.Contains);
+        foreach (var name in obsoleteNames)
+        {
+            _arrivals.Remove(TierObject.TryParse(_folder, name)!);
+        }
 
         bool IsObsolete(string name)
         {

@@ -22,6 +22,7 @@ public sealed class OldEventTests(EagerBroker milena) : IClassFixture<EagerBroke
     {
         ["cleanup.policy"] = "compact,delete",
         ["retention.ms"] = "172800000",
+        ["milena.retention.by.timestamp"] = "true",
     };
 
     private static readonly Dictionary<string, string> UnlimitedRetention = new() { ["retention.ms"] = "-1" };

@@ -331,6 +331,7 @@ internal readonly struct ReplicaReader(
         data.Records = new Records(slice);
         // Read the purged offset again: the cleaner raises it before it swaps in the segment that was just read.
         AddPurgedOffset(log);
+        AddAge(slice);
         if (!IsConsumer && offset < _highWatermark && limits.CarriesSnapshotId)
         {
             AddCompactionEnd(log, offset);
@@ -456,6 +457,25 @@ internal readonly struct ReplicaReader(
         {
             data.DivergingEpoch = new() { Epoch = -1, EndOffset = end };
             data.SnapshotId = new() { Epoch = epoch, EndOffset = data.SnapshotId.EndOffset };
+        }
+    }
+
+    /// <summary>
+    /// Sends a follower that catches up the <see cref="LogSlice.Age"/> of the records in seconds, so that their
+    /// retention does not begin again there. It reuses a field that otherwise comes only with an error.
+    /// </summary>
+    private void AddAge(LogSlice slice)
+    {
+        const int MinAgeSeconds = 10;
+        if (IsConsumer || !limits.CarriesSnapshotId)
+        {
+            return;
+        }
+
+        var seconds = (int)slice.Age.TotalSeconds;
+        if (seconds >= MinAgeSeconds)
+        {
+            data.CurrentLeader = new() { LeaderId = -1, LeaderEpoch = seconds };
         }
     }
 

@@ -109,9 +109,10 @@ public sealed class LiveBackupTests(MilenaFixture milena)
         var admin = broker.Client.Admin;
         await admin.AlterConfigAsync(ConfigResource.AllBrokers, "log.retention.ms", "-1");
         var topics = Enumerable.Range(0, 5).Select(_ => NewName("old")).ToList();
+        var byTimestamp = new Dictionary<string, string> { ["milena.retention.by.timestamp"] = "true" };
         foreach (var topic in topics)
         {
-            await admin.CreateTopicAsync(topic, partitions: 1);
+            await admin.CreateTopicAsync(topic, partitions: 1, configs: byTimestamp);
             await broker.Client.SendAsync(
                 topic, "key", "value", timestamp: new DateTimeOffset(2020, 1, 1, 0, 0, 0, TimeSpan.Zero));
         }
