@@ -45,12 +45,6 @@ public sealed class ClusterRestore(MilenaClient client, IBackupStore store)
         var cluster = await _admin.DescribeClusterAsync(cancellation: cancellation).ConfigureAwait(false);
         var planner = new RestorePlanner(_admin, options, cluster.Brokers.Count, notes);
         var plans = await planner.PlanTopicsAsync(topics, cancellation).ConfigureAwait(false);
-        var now = DateTimeOffset.UtcNow;
-        if (await new ExpiredRecords(store, now).DescribeAsync(plans, cancellation).ConfigureAwait(false) is { } expiry)
-        {
-            notes.Add(expiry);
-        }
-
         if (DisplacedSinks.Describe(plans) is { } risk)
         {
             notes.Add(risk);
@@ -73,7 +67,7 @@ public sealed class ClusterRestore(MilenaClient client, IBackupStore store)
 
         var marks = new AppendMarks(_admin, topics, notes);
         plans = await marks.SetMarksAsync(plans, cancellation).ConfigureAwait(false);
-        await _settings.PrepareTopicsAsync(plans, now, cancellation).ConfigureAwait(false);
+        await _settings.PrepareTopicsAsync(plans, DateTimeOffset.UtcNow, cancellation).ConfigureAwait(false);
         var data = plans.FindAll(plan => plan.Saved.Stage != CopyStage.Jobs);
         var records = await RestoreTopicsAsync(data, reader, groups, marks, cancellation).ConfigureAwait(false);
 

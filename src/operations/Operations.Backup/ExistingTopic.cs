@@ -13,7 +13,7 @@ internal sealed record ExistingTopic(
     private static readonly string[] SettingNames =
     [
         RestoreSettings.MaxMessageBytes, KeyIndexes.Setting, Standby.Setting, LogHistory.IdSetting, TopicForks.Setting,
-        KeyPartitioner.Setting, ExpiredRecords.Policy, ExpiredRecords.Retention,
+        KeyPartitioner.Setting,
     ];
 
     public bool HasRecords => Ends.Where((end, number) => end > Starts.ElementAtOrDefault(number)).Any();

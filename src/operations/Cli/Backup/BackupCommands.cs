@@ -116,9 +116,7 @@ internal static class BackupCommands
                     ("notes", result.Notes));
                 PrintNotes(session, [.. result.Notes.Where(note => !printedRisks.Contains(note))]);
             }),
-            "All files are checked before anything is changed. After an interruption, run the same command again. "
-                + "Records that are older than the retention.ms of their topic are deleted soon after: "
-                + "keep them with --set retention.ms=-1.")
+            "All files are checked before anything is changed. After an interruption, run the same command again.")
         {
             topics, settings, append, includeDeleted, generation, dryRun,
         };

@@ -257,7 +257,7 @@ internal sealed partial class PersistentQuery(
         while (true)
         {
             await Task.Delay(ProgressCheckInterval, _stopping.Token);
-            await _warnings.RefreshAsync(Traffic.Written.Total, _stopping.Token);
+            await _warnings.RefreshAsync(_stopping.Token);
         }
     }
 

@@ -123,7 +123,7 @@ internal sealed partial class SqlNode : IAsyncDisposable
         _deletions = new TopicDeletions(Engine, _host, _commands, _logger, _stopping.Token);
         var preparer = new ChangePreparer(client, Engine, _host, _catalog, _applier, GetSchemaRegistry, options);
         _submitter = new StatementSubmitter(
-            client, Engine, _host, _catalog, preparer, _commands, _deletions, _reader, results, options, _logger);
+            client, Engine, _host, _catalog, preparer, _commands, _deletions, results, options);
         _sweepLoop = SupervisedLoop.Restarts((error, _) => NotSwept(_logger, error.Message))
             .Start(SweepIdleTablesAsync, _stopping.Token);
         _compactionLoop = SupervisedLoop.Restarts((error, _) => NotPolled(_logger, error.Message))

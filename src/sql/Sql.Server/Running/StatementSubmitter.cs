@@ -1,5 +1,4 @@
 using System.Text;
-using Microsoft.Extensions.Logging;
 using Milena.Client;
 using Milena.Platform;
 using Milena.Sql.Execution;
@@ -18,10 +17,8 @@ internal sealed class StatementSubmitter(
     ChangePreparer preparer,
     CommandLog commands,
     TopicDeletions deletions,
-    PullQueryReader reader,
     ResultStatus results,
-    SqlOptions options,
-    ILogger logger)
+    SqlOptions options)
 {
     private readonly SemaphoreSlim _submitLock = new(1, 1);
 
@@ -79,7 +76,7 @@ internal sealed class StatementSubmitter(
             queriesStopped = Task.WhenAll(host.StopTasks.Except(earlierStopTasks));
             await deleting.WaitAsync(cancellation);
             var outcome = commands.GetOutcome(number);
-            var warning = await FindWarningsAsync(change, before, outcome, cancellation);
+            var warning = await FindWarningsAsync(change, before, cancellation);
             return outcome with { Warning = warning is null ? null : rights.Conceal(warning, before) };
         }
         catch (SqlException e) when (statement is DropSource)
@@ -165,18 +162,9 @@ internal sealed class StatementSubmitter(
     }
 
     /// <returns>One warning on each line; null for none.</returns>
-    private async Task<string?> FindWarningsAsync(
-        Change change, Catalog before, Outcome outcome, CancellationToken cancellation)
+    private async Task<string?> FindWarningsAsync(Change change, Catalog before, CancellationToken cancellation)
     {
         var warning = Messages.AddReleaseWarning(Messages.FindWarning(change, before), change, options);
-        warning = await TableRetention.AddWarningsAsync(warning, client.Admin, change, cancellation);
-        if (change is not AddQuery query || outcome.Status != Outcome.Success)
-        {
-            return warning;
-        }
-
-        var expiry = await new ExpiryWarning(client, engine, reader, logger)
-            .FindAsync(query, options.ResponseTimeout, cancellation);
-        return expiry is null ? warning : $"{warning}\n{expiry}".TrimStart();
+        return await TableRetention.AddWarningsAsync(warning, client.Admin, change, cancellation);
     }
 }

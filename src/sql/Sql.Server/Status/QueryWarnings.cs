@@ -11,16 +11,14 @@ namespace Milena.Sql.Server.Status;
 /// <remarks>All users of the console see alerts, so the texts name no source and no column.</remarks>
 internal sealed class QueryWarnings(Plan query, SqlOptions options, AdminClient admin)
 {
-    private readonly ExpiringResults _expiry = new(query, admin);
     private volatile bool _hasFailedValues;
 
     /// <summary>Views and single tasks take keys from any partition. Windowed keys follow another rule.</summary>
     private bool NeedsPlacedKeys =>
         query is { View: null, Topology.HasOneTask: false } && query.Sources.All(source => source.Window is null);
 
-    /// <param name="writtenCount">How many results this node has written so far.</param>
     /// <exception cref="ClientException">The cluster does not respond.</exception>
-    public async Task RefreshAsync(long writtenCount, CancellationToken cancellation)
+    public async Task RefreshAsync(CancellationToken cancellation)
     {
         // A server with a file of statements refuses RESUME, so its operator could not end that alert.
         if (query.View is { Query.IsPostgres: true } && options.QueriesFile is null)
@@ -28,8 +26,6 @@ internal sealed class QueryWarnings(Plan query, SqlOptions options, AdminClient 
             var committed = await admin.ListGroupOffsetsAsync(options.GroupOf(query), cancellation);
             _hasFailedValues = DropTotals.Read(committed, query).Failed > 0;
         }
-
-        await _expiry.RefreshAsync(writtenCount, cancellation);
     }
 
     /// <param name="raised">The warnings of the query's present run; null while it does not run.</param>
@@ -50,15 +46,6 @@ internal sealed class QueryWarnings(Plan query, SqlOptions options, AdminClient 
                 "wrapped sum",
                 $"A sum of integers in the query {query.Id} has wrapped around, so it may be wrong.",
                 $"{QueryDrops.WrappedSumAdvice} Then create the query again.");
-        }
-
-        if (_expiry.AreResultsExpiring)
-        {
-            yield return CreateWarning(
-                "expiring results",
-                $"The query {query.Id} writes results that are older than the retention of their topic.",
-                "Results keep their records' times, and these are deleted within minutes. "
-                    + $"To keep them: milena config set topic {query.Sink.Topic} retention.ms=-1");
         }
 
         if (NeedsPlacedKeys && raised?.HasWarning(WarningKind.MissedJoins) == true)

@@ -19,26 +19,6 @@ public sealed class ClusterRestoreTests(TwoClusters clusters) : BackupTest(clust
     private static readonly ApiKey[] ApisThatKafkaLacks = [ApiKey.PauseCommits, ApiKey.RestoreRecords];
 
     [Fact]
-    public async Task A_restore_names_the_topics_whose_retention_would_delete_their_records()
-    {
-        var kept = new Dictionary<string, string> { ["retention.ms"] = "-1" };
-        await Source.Admin.CreateTopicAsync($"{Name}-kept", partitions: 1, configs: kept);
-        await Source.Admin.CreateTopicAsync($"{Name}-new", partitions: 1);
-        await Source.Admin.CreateTopicAsync($"{Name}-old", partitions: 1, configs: kept);
-        var lastYear = DateTimeOffset.UtcNow.AddYears(-1);
-        await Source.SendAsync($"{Name}-kept", "key", "value", timestamp: lastYear);
-        await Source.SendAsync($"{Name}-new", "key", "value");
-        await Source.SendAsync($"{Name}-old", "key", "value", timestamp: lastYear);
-        await BackUpAsync();
-        await Target.Admin.CreateTopicAsync($"{Name}-old", partitions: 1);
-
-        var result = await RestoreAsync();
-
-        var note = Assert.Single(result.Notes);
-        Assert.Contains($"older than their retention: {Name}-old.", note, StringComparison.Ordinal);
-    }
-
-    [Fact]
     public async Task A_restored_topic_keeps_its_note_and_its_log_with_a_fork_at_the_end()
     {
         await FillTopicAsync(new()

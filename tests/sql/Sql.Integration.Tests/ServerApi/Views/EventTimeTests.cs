@@ -95,32 +95,6 @@ public sealed class EventTimeTests(BrokerFixture broker) : IClassFixture<BrokerF
     }
 
     [Fact]
-    public async Task A_statement_warns_if_its_first_results_would_expire_at_once()
-    {
-        await using var sql = await SqlInTest.StartAsync(broker, "aged_");
-        await CreateStreamAsync(sql, "aged", partitions: 1);
-        await sql.RunAsync("CREATE STREAM stamped (ms BIGINT) WITH (KAFKA_TOPIC='aged', VALUE_FORMAT='JSON');");
-        await broker.Client.SendAsync(
-            "aged", "key", $$"""{"ms":{{BeginMs - YearMs}}}""", timestamp: DateTimeOffset.UtcNow.AddHours(-1));
-        (string Statement, bool IsWarned)[] cases =
-        [
-            ("AS SELECT * FROM aged", true),
-            ("WITH (RETENTION_MS=-1) AS SELECT * FROM aged", false),
-            ("AS SELECT * FROM stamped", false),
-            ("WITH (RETENTION_MS=60000) AS SELECT * FROM stamped", true),
-            ("WITH (TIMESTAMP='ms') AS SELECT * FROM stamped", true),
-        ];
-
-        foreach (var (index, (statement, isWarned)) in cases.Index())
-        {
-            var created = await sql.RunAsync(
-                $"CREATE STREAM aged{index} {statement};", new JsonObject { ["auto.offset.reset"] = "earliest" });
-            var hasWarning = created.ToJsonString().Contains("older than the retention", StringComparison.Ordinal);
-            Assert.True(isWarned == hasWarning, statement);
-        }
-    }
-
-    [Fact]
     public async Task A_join_counts_a_record_whose_partners_have_expired()
     {
         await using var sql = await SqlInTest.StartAsync(broker, "lonely_");
