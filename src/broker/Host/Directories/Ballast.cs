@@ -8,35 +8,53 @@ namespace Milena.Host;
 /// A placeholder file that occupies part of a log directory's disk reserve, so that no other program can use the space.
 /// </summary>
 /// <remarks>
-/// The file is deleted when the disk is full, because retention, deletions and startup must all write a little before
-/// they can free any space.
+/// Retention, deletions and startup must all write a little before they can free any space. So the file shrinks when
+/// the disk is full, and startup deletes the rest. Only the start gets that rest, because the program that has filled
+/// the disk may take whatever a running node frees.
 /// </remarks>
 internal sealed partial class Ballast(ILogger log)
 {
     private const string FileName = "ballast";
-    private const long MaxBytes = 4 << 20;
+    private const long MaxBytesForRunning = 4 << 20;
+
+    /// <summary>Recovery writes a few blocks for each log: 16 KiB, in steps of 1 MiB.</summary>
+    private const int LogsPerStep = 64;
+    private const long BytesPerStep = 1 << 20;
 
     /// <summary>Below this, the broker's own writes are about to fail.</summary>
     private const long MinFreeBytes = 128 << 10;
 
-    private readonly ConcurrentDictionary<string, bool> _measuredDirectories = new();
+    /// <summary>For each measured directory, the part of the file that stays until the next start.</summary>
+    private readonly ConcurrentDictionary<string, long> _bytesForStart = new();
 
-    /// <summary>Deletes the file when the disk is full, and recreates it once enough space is free.</summary>
-    public void AdjustTo(string directory, long freeBytes, long reserveBytes)
+    /// <summary>Shrinks the file when the disk is full, and lets it grow again once enough space is free.</summary>
+    public void AdjustTo(LogDirectory directory, long freeBytes, long reserveBytes)
     {
-        var ballastBytes = Math.Min(MaxBytes, reserveBytes / 2);
-        var freeBesideBallast = freeBytes - ballastBytes - MinFreeBytes;
-        // Startup deletes the file, so the first measurement recreates it at a lower threshold. A disk that is already
-        // below its reserve is the most likely to need the ballast.
-        var isFirstMeasurement = _measuredDirectories.TryAdd(directory, true);
-        var requiredBytes = isFirstMeasurement ? ballastBytes : reserveBytes;
+        var isFirstMeasurement = _bytesForStart.TryAdd(directory.FullPath, 0);
         if (freeBytes < MinFreeBytes)
         {
-            Release(directory);
+            ChangeFile(directory.FullPath, path => Shrink(path, _bytesForStart[directory.FullPath]));
+            return;
         }
-        else if (ballastBytes > 0 && freeBesideBallast > requiredBytes)
+
+        if (reserveBytes == 0)
         {
-            ChangeFile(directory, path => AllocateIfMissing(path, ballastBytes));
+            return;
+        }
+
+        var startBytes = (1 + (directory.Logs.Count / LogsPerStep)) * BytesPerStep;
+        var fullBytes = startBytes + Math.Min(MaxBytesForRunning, reserveBytes / 2);
+        if (freeBytes - fullBytes - MinFreeBytes > reserveBytes)
+        {
+            _bytesForStart[directory.FullPath] = startBytes;
+            ChangeFile(directory.FullPath, path => Grow(path, fullBytes));
+        }
+        else if (isFirstMeasurement)
+        {
+            // Startup has deleted the file, and a disk that is below its reserve is the most likely to need it.
+            var share = Math.Min(1, freeBytes / 2.0 / fullBytes);
+            _bytesForStart[directory.FullPath] = (long)(startBytes * share);
+            ChangeFile(directory.FullPath, path => Grow(path, (long)(fullBytes * share)));
         }
     }
 
@@ -48,14 +66,26 @@ internal sealed partial class Ballast(ILogger log)
         }
     }
 
-    private static void AllocateIfMissing(string path, long bytes)
+    private static void Grow(string path, long bytes)
     {
-        if (File.Exists(path))
+        if (PhysicalDisk.Instance.FileLength(path) >= bytes)
         {
             return;
         }
 
-        using var file = File.OpenHandle(path, FileMode.CreateNew, FileAccess.Write, preallocationSize: bytes);
+        // .NET allocates blocks only for a file that it creates or overwrites.
+        using var file = File.OpenHandle(path, FileMode.Create, FileAccess.Write, preallocationSize: bytes);
+        RandomAccess.SetLength(file, bytes);
+    }
+
+    private static void Shrink(string path, long bytes)
+    {
+        if (PhysicalDisk.Instance.FileLength(path) <= bytes)
+        {
+            return;
+        }
+
+        using var file = File.OpenHandle(path, FileMode.Open, FileAccess.Write);
         RandomAccess.SetLength(file, bytes);
     }
 

@@ -39,14 +39,22 @@ public sealed class DiskSpace(
     /// </summary>
     private const int ChecksPerFreeSpace = 4;
 
+    /// <summary>A block or two for each small file that a log writes by its first stop, even without records.</summary>
+    private const long BytesPerLog = 32 << 10;
+
+    /// <summary>The most of the reserve that new logs leave to metadata, offsets and deletions.</summary>
+    private const long MaxBytesKeptFromNewLogs = 64 << 20;
+
+    private const int NoSpaceError = 28; // ENOSPC
+
     private readonly Lock _measureLock = new();
     private volatile FrozenDictionary<string, DiskShortage> _shortages = FrozenDictionary<string, DiskShortage>.Empty;
 
     /// <summary>One counter for all directories, because several may share a disk.</summary>
     private long _bytesUntilCheck = long.MaxValue;
 
-    /// <summary>Raised with a directory's path, free bytes and reserve, for one directory at a time.</summary>
-    public event Action<string, long, long>? Measured;
+    /// <summary>Raised with a directory, its free bytes and its reserve, for one directory at a time.</summary>
+    public event Action<LogDirectory, long, long>? Measured;
 
     public IReadOnlyList<DiskShortage> Shortages => _shortages.Values;
 
@@ -67,6 +75,26 @@ public sealed class DiskSpace(
     /// <summary>The directory's shortage at the last measurement; null if it had enough space.</summary>
     public DiskShortage? ShortageOf(LogDirectory directory) => _shortages.GetValueOrDefault(directory.FullPath);
 
+    /// <summary>Keeps new partitions from using up the reserve. Blocks on the disk.</summary>
+    /// <exception cref="LogIOException">A shortage, as from a full disk. The replica starts when it ends.</exception>
+    public void ThrowIfTooFullForLog(LogDirectory directory, TopicPartition partition)
+    {
+        if (TopicNames.IsInternal(partition.Topic))
+        {
+            return;
+        }
+
+        var (total, usable) = directory.Space();
+        var reserve = DiskReserve.Of(setting(), total);
+        var neededBytes = Math.Min(reserve / 2, MaxBytesKeptFromNewLogs) + (directory.Logs.Count * BytesPerLog);
+        if (usable < Math.Min(neededBytes, reserve))
+        {
+            var message = $"The log of {partition} is not created while the disk of {directory.FullPath} has only "
+                + $"{usable >> 10} KiB free ({DiskReserve.Setting}).";
+            throw new LogIOException(message, new IOException(message, NoSpaceError));
+        }
+    }
+
     /// <summary>Measures the free space of each working directory. Blocks on the disk.</summary>
     public void Measure() => Measure(writtenPath: null, pendingBytes: 0);
 
@@ -83,7 +111,7 @@ public sealed class DiskSpace(
                 {
                     var (total, usable) = directory.Space();
                     var reserve = DiskReserve.Of(setting(), total);
-                    Measured?.Invoke(directory.FullPath, usable, reserve);
+                    Measured?.Invoke(directory, usable, reserve);
                     var bytesToWrite = directory.FullPath == writtenPath ? pendingBytes : 0;
                     var free = Math.Max(0, usable - bytesToWrite);
                     var shortage = EvaluateShortage(

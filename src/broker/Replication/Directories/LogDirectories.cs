@@ -132,9 +132,15 @@ public sealed class LogDirectories(IThreadFactory threads) : IDiskErrorSink, IDi
     /// <param name="cordoned">
     /// The paths of directories that get no new log while another directory works, even if they are wanted.
     /// </param>
-    /// <exception cref="LogIOException">The disk failed, or no working directory is left.</exception>
+    /// <param name="space">Decides whether a new log fits; null to create it in any case.</param>
+    /// <exception cref="LogIOException">A shortage, the disk failed, or no working directory is left.</exception>
     public Log Open(
-        TopicPartition partition, Guid topicId, LogSettings settings, Guid wanted, IReadOnlySet<string> cordoned)
+        TopicPartition partition,
+        Guid topicId,
+        LogSettings settings,
+        Guid wanted,
+        IReadOnlySet<string> cordoned,
+        DiskSpace? space = null)
     {
         if (Find(partition, topicId) is { } openLog)
         {
@@ -161,7 +167,7 @@ public sealed class LogDirectories(IThreadFactory threads) : IDiskErrorSink, IDi
             }
 
             var directoryId = _preferredDirectories.TryRemove(partition, out var preferred) ? preferred : wanted;
-            var log = CreateLog(partition, topicId, settings, directoryId, cordoned);
+            var log = CreateLog(partition, topicId, settings, directoryId, cordoned, space);
             EndPostponedReplacement(partition, topicId);
             return log;
         }
@@ -271,7 +277,12 @@ public sealed class LogDirectories(IThreadFactory threads) : IDiskErrorSink, IDi
     /// records there yet.
     /// </summary>
     private Log CreateLog(
-        TopicPartition partition, Guid topicId, LogSettings settings, Guid wanted, IReadOnlySet<string> cordoned)
+        TopicPartition partition,
+        Guid topicId,
+        LogSettings settings,
+        Guid wanted,
+        IReadOnlySet<string> cordoned,
+        DiskSpace? space)
     {
         while (true)
         {
@@ -288,6 +299,7 @@ public sealed class LogDirectories(IThreadFactory threads) : IDiskErrorSink, IDi
                         return chosen.RetryReplacement(partition, lost, settings);
                     }
 
+                    space?.ThrowIfTooFullForLog(chosen, partition);
                     log = chosen.OpenLog(partition, settings, syncsName: false);
                 }
 

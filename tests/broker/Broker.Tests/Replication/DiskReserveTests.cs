@@ -66,6 +66,22 @@ public sealed class DiskReserveTests
         await cluster.WaitUntilInSyncAsync(Orders);
     }
 
+    [Fact]
+    public async Task A_new_topic_gets_no_logs_from_the_last_half_of_the_reserve_until_space_is_freed()
+    {
+        await using var cluster = await StartAsync();
+        var node = cluster.Nodes[1];
+        var added = new TopicPartition("added", 0);
+        SetFreeSpace(cluster, 1, Reserve / 2);
+
+        cluster.Controller.CreateTopic(added.Topic, partitions: 1, replicas: [1]);
+        await Wait.UntilAsync(() => node.Host.ShortageWarnings.HasReported);
+        Assert.DoesNotContain(node.Host.Logs.All, log => log.TopicPartition == added);
+
+        SetFreeSpace(cluster, 1, 2 * Reserve);
+        Assert.Equal(0, (await cluster.AppendAsync(added, Batches.Plain())).BaseOffset);
+    }
+
     /// <summary>Quickly writes more than the free space, without triggering a measurement from the test.</summary>
     [Theory]
     [InlineData(1)]
