@@ -40,9 +40,6 @@ public sealed record BrokerContext(
     /// <summary>The directory whose groups the authorizer uses; null for none.</summary>
     public IUserGroups? UserGroups { get; init; }
 
-    /// <inheritdoc cref="Model.LeftTierStore"/>
-    public Func<string?> LeftTierStore { get; init; } = () => null;
-
     /// <inheritdoc cref="MetadataCatchUp.TryAsync"/>
     public Func<Task<bool>> TryCatchUpAsync { get; init; } = () => Task.FromResult(true);
 

@@ -96,7 +96,6 @@ public sealed class DescribeConfigsHandler(BrokerContext broker) : ApiHandler<De
                 .Select(config => ResolveClusterDefault(config.Key, config.Value)),
             _ => SettingTable.Broker.All.Concat(GetTemporarySettings(image, target))
                 .Select(definition => broker.Configs.Broker(image, definition))
-                .Concat(DescribeLeftTierStore(broker))
                 .Concat(DescribeReleaseLevels(image)),
         };
     }
@@ -172,10 +171,6 @@ public sealed class DescribeConfigsHandler(BrokerContext broker) : ApiHandler<De
         image.ConfigOf(target).Keys.Union(image.ConfigOf(ConfigResource.AllBrokers).Keys)
             .Where(DynamicBrokerSettings.IsTemporary)
             .Select(name => DynamicBrokerSettings.Find(name)!);
-
-    /// <summary>Describes the former tiered storage, if any.</summary>
-    private static IEnumerable<ResolvedConfig> DescribeLeftTierStore(BrokerContext broker) =>
-        broker.LeftTierStore() is { } location ? [DescribeState(LeftTierStore.Setting, location)] : [];
 
     private static IEnumerable<ResolvedConfig> DescribeReleaseLevels(MetadataImage image)
     {

@@ -213,9 +213,8 @@ public sealed class LocalBroker : IClusterAccess, IOwnBroker
         var configuration = node.Configuration;
         var kafka = configuration.Kafka;
         var directories = _bootstrap.Directories;
-        var tierStore = CreateTierStoreService(node);
         var mirroring = new MirrorFollowers(Replicas, Metadata, node.Logs);
-        var broker = CreateBrokerContext(node, tierStore, mirroring);
+        var broker = CreateBrokerContext(node, mirroring);
 
         var coordinators = Coordinators;
         var shares = CreateShareStates(broker, _requests);
@@ -241,6 +240,7 @@ public sealed class LocalBroker : IClusterAccess, IOwnBroker
             new ReplicationService(System, Replicas),
             new RegistrationService(_bootstrap, ports, Metadata, _lifecycle, _terminator),
             new PartitionLogsService(_bootstrap, logDirectories, broker, node.Log),
+            CreateTierStoreService(node),
             CreateTierDeletionsService(node),
             new GroupCoordinatorsService(System, kafka, Replicas, Metadata, coordinators, shares),
             new TransactionCoordinatorsService(
@@ -250,7 +250,6 @@ public sealed class LocalBroker : IClusterAccess, IOwnBroker
             new ReplicasService(_bootstrap, Replicas, Metadata),
             new MirroringService(mirroring),
             new KafkaListenersService(ports, broker, _lifecycle, _terminator),
-            tierStore,
             // The audit comes before the services that accept clients: services stop in reverse, so it can still write
             // their last events.
             _audit is null ? null : CreateAudit(_audit, node, ports),
@@ -319,14 +318,14 @@ public sealed class LocalBroker : IClusterAccess, IOwnBroker
 
     private TierStoreService? CreateTierStoreService(NodeContext node)
     {
-        if (node.Configuration.Tier is not { } tier)
+        if (node.Configuration.Tier is not { } tier || Replicas.Tiers is not { } tiers)
         {
             return null;
         }
 
         var directories = _bootstrap.Directories;
         return new TierStoreService(
-            directories.Environment.Disk, directories.Metadata.FullPath, tier.Place, Metadata, node.Log);
+            directories.Environment.Disk, directories.Metadata.FullPath, tier.Place, Replicas.Logs, tiers, node.Log);
     }
 
     private TierDeletionsService? CreateTierDeletionsService(NodeContext node)
@@ -341,7 +340,7 @@ public sealed class LocalBroker : IClusterAccess, IOwnBroker
             directories.Environment.Disk, directories.Metadata.FullPath, tiers, Metadata, node.Log);
     }
 
-    private BrokerContext CreateBrokerContext(NodeContext node, TierStoreService? tierStore, MirrorFollowers mirroring)
+    private BrokerContext CreateBrokerContext(NodeContext node, MirrorFollowers mirroring)
     {
         var kafka = node.Configuration.Kafka;
         return new(NodeId, ClusterId, kafka, _configs, Metadata, Controller, Replicas, _recordTime, node.Logs)
@@ -349,7 +348,6 @@ public sealed class LocalBroker : IClusterAccess, IOwnBroker
             Report = node.Find<INodeReports>() is { } reports ? reports.WriteAsync : null,
             UserGroups = _ldap?.Groups,
             ReportAccess = NodeAuthorizer.IsEnabled(kafka) ? _securityReporter.ReportAccess : null,
-            LeftTierStore = () => tierStore?.PreviousStores,
             TryCatchUpAsync = new MetadataCatchUp(Controller, node.Time).TryAsync,
             LogLevels = (node.Logs as StandardErrorLogs)?.Levels,
             ClientMetrics = _clientMetrics,

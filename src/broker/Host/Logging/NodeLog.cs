@@ -40,12 +40,9 @@ internal static partial class NodeLog
         Message = "Authentication over {Protocol} from {Host} has failed: {Reason}. Such failures since the last line about them: {Count}")]
     public static partial void HttpLoginFailed(ILogger log, string protocol, string host, string reason, int count);
 
-    [LoggerMessage(Level = LogLevel.Warning, Message = "{Warning}")]
-    public static partial void TierStoreLeft(ILogger log, string warning);
-
     [LoggerMessage(
         Level = LogLevel.Warning,
-        Message = "The file {File} cannot be used, so that this node does not warn when milena.tier.url changes: {Reason}")]
+        Message = "The file {File} cannot be written, so this node may not notice when milena.tier.url changes: {Reason}")]
     public static partial void TierStoreUnknown(ILogger log, string file, string reason);
 
     [LoggerMessage(

@@ -1,97 +1,95 @@
 using System.Text;
 using Microsoft.Extensions.Logging;
-using Milena.Metadata.Image;
+using Milena.Host.Configuration;
+using Milena.Replication;
 using Milena.Storage;
+using Milena.Tier;
 
 namespace Milena.Host.Services;
 
 /// <summary>
-/// Records which tiered store the cluster's topics were copied to, and warns when the settings name another store:
-/// records that only the old store has cannot be read any more.
+/// Records which tiered store this node uses. If the settings name another store, the node starts only when that one
+/// has the records that precede its logs.
 /// </summary>
-/// <remarks>
-/// After moving the records, the operator deletes this service's file and restarts the node, which then reads the new
-/// store.
-/// </remarks>
+/// <remarks>It must start before the replicas, which would copy new records to the other store.</remarks>
 /// <param name="directory">The metadata directory, which holds the file because it is always available.</param>
 /// <param name="currentStore">The store that the settings name, without credentials.</param>
 internal sealed class TierStoreService(
-    IDisk disk, string directory, string currentStore, MetadataStore metadata, ILogger log)
+    IDisk disk, string directory, string currentStore, ReplicaLogs logs, TierMaintenance tiers, ILogger logger)
     : INodeService
 {
     public const string FileName = "tier.store";
 
-    private volatile string? _previousStores;
+    private readonly string _path = Path.Combine(directory, FileName);
 
     public string Name => "tier-store";
 
-    /// <summary>Starts after the listeners, because the node's topic metadata is current by then.</summary>
-    public IReadOnlyList<string> After => [KafkaListenersService.ServiceName];
+    public IReadOnlyList<string> After => [PartitionLogsService.ServiceName];
 
-    /// <summary>The store that was used before, and still has old records; null for none.</summary>
-    public string? PreviousStores => _previousStores;
-
-    public Task StartAsync(CancellationToken stopping)
+    /// <exception cref="StartupException">The store has changed, and lacks records or cannot be read.</exception>
+    public async Task StartAsync(CancellationToken stopping)
     {
+        var recordedStores = ReadRecordedStores();
+        if (recordedStores.SequenceEqual([currentStore]))
+        {
+            return;
+        }
+
+        if (recordedStores.Length > 0 && await FindProblemAsync(stopping) is { } problem)
+        {
+            var previousStores = string.Join(" and ", recordedStores.Where(store => store != currentStore));
+            throw new StartupException(
+                $"milena.tier.url names {currentStore}, which {problem}. This node has used {previousStores}: "
+                + "name that store again, or copy all its objects into the new one without overwriting any. "
+                + $"To give up its records, delete {_path}.");
+        }
+
+        RecordCurrentStore();
+    }
+
+    private async Task<string?> FindProblemAsync(CancellationToken stopping)
+    {
+        var tieredLogs = logs.All.Where(log => log is { Settings.RemoteStorageEnable: true, LogStartOffset: > 0 });
         try
         {
-            CheckForStoreChange(Path.Combine(directory, FileName));
-        }
-        catch (Exception e) when (e.IsDiskError())
-        {
-            // Do not fail the start: clients are already being served, and this check could only produce a warning.
-            NodeLog.TierStoreUnknown(log, Path.Combine(directory, FileName), e.Message);
-        }
+            foreach (var log in tieredLogs)
+            {
+                if (log.TopicId is { } topicId && !await tiers.ReachesLogAsync(topicId, log, stopping))
+                {
+                    return $"lacks records of {log.TopicPartition} below offset {log.LogStartOffset}";
+                }
+            }
 
-        return Task.CompletedTask;
-    }
-
-    /// <summary>
-    /// The file has a line for each store that got records. So switching back to the old store also causes a warning,
-    /// because it leaves the records in the newer store behind.
-    /// </summary>
-    private void CheckForStoreChange(string path)
-    {
-        var recordedStores = ReadRecordedStores(path);
-        string[] previousStores = [];
-        if (metadata.Current.Configs.Values.Any(IsTiered))
-        {
-            previousStores = [.. recordedStores.Where(store => store != currentStore)];
+            return null;
         }
-
-        if (previousStores.Length > 0)
+        catch (TierStoreException error)
         {
-            _previousStores = string.Join(" and ", previousStores);
-            NodeLog.TierStoreLeft(log, FormatWarning(_previousStores));
-        }
-
-        string[] storesWithRecords = [.. previousStores, currentStore];
-        if (!storesWithRecords.SequenceEqual(recordedStores))
-        {
-            var content = string.Concat(storesWithRecords.Select(store => $"{store}\n"));
-            disk.Replace(path, Encoding.UTF8.GetBytes(content), sync: true);
+            return $"cannot be read ({error.Message.TrimEnd('.')})";
         }
     }
 
-    private string[] ReadRecordedStores(string path)
+    /// <summary>Earlier versions have added a line for each store that got records.</summary>
+    private string[] ReadRecordedStores()
     {
-        if (!disk.FileExists(path))
+        if (!disk.FileExists(_path))
         {
             return [];
         }
 
-        var content = Encoding.UTF8.GetString(disk.ReadAll(path));
+        var content = Encoding.UTF8.GetString(disk.ReadAll(_path));
         return content.Split('\n', StringSplitOptions.TrimEntries | StringSplitOptions.RemoveEmptyEntries);
     }
 
-    /// <summary>Formats the warning about unreadable records. It has no final period.</summary>
-    private string FormatWarning(string previousStores) =>
-        $"Old records of topics are in the tiered storage {previousStores}, and cannot be read, "
-            + $"since milena.tier.url names {currentStore}: "
-            + "copy all objects from there into the new one without overwriting any, "
-            + $"delete {Path.Combine(directory, FileName)}, and start this node again";
-
-    private static bool IsTiered(IReadOnlyDictionary<string, string> configs) =>
-        configs.TryGetValue("remote.storage.enable", out var value)
-        && value.Trim().Equals("true", StringComparison.OrdinalIgnoreCase);
+    private void RecordCurrentStore()
+    {
+        try
+        {
+            disk.Replace(_path, Encoding.UTF8.GetBytes($"{currentStore}\n"), sync: true);
+        }
+        catch (Exception error) when (error.IsDiskError())
+        {
+            // A full disk must not prevent the start. The next start tries again.
+            NodeLog.TierStoreUnknown(logger, _path, error.Message);
+        }
+    }
 }

@@ -3,6 +3,7 @@ using Akka.Actor;
 using Microsoft.Extensions.Logging;
 using Milena.Metadata.Image;
 using Milena.Platform;
+using Milena.Storage;
 using Milena.Tier;
 
 namespace Milena.Replication;
@@ -187,6 +188,11 @@ public sealed class TierMaintenance : IDisposable
             return false;
         }
     }
+
+    /// <inheritdoc cref="TieredPartition.ReachesLogAsync"/>
+    /// <exception cref="TierStoreException">The store cannot be used.</exception>
+    public Task<bool> ReachesLogAsync(Guid topicId, Log log, CancellationToken cancellation) =>
+        TieredPartition.ReachesLogAsync(_context, topicId, log, cancellation);
 
     /// <summary>Lists the store now for the leaders that wait for it.</summary>
     public void WakeUp() => _listingLoop.WakeUp();

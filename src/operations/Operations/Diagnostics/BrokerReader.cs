@@ -16,8 +16,7 @@ internal sealed class BrokerReader(AdminClient admin)
 
     private static readonly TimeSpan ElectionPause = TimeSpan.FromMilliseconds(500);
 
-    private static readonly string[] MilenaSpecificSettings =
-        [DiskReserve.Setting, LeftTierStore.Setting, NodeReports.Node];
+    private static readonly string[] MilenaSpecificSettings = [DiskReserve.Setting, NodeReports.Node];
 
     /// <summary>
     /// The sentinel for a denied request. It is compared by reference, to distinguish it from the empty response of an
@@ -144,7 +143,6 @@ internal sealed class BrokerReader(AdminClient admin)
         {
             Report = report,
             Clock = report?.Clock is { } clock ? ClockRange.Of(clock, sentAt, receivedAt) : null,
-            LeftTierStore = settings.GetValueOrDefault(LeftTierStore.Setting)?.Value,
             Directories =
             [
                 .. directories.Values.GetValueOrDefault(id, [])

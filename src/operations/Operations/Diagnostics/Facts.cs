@@ -257,9 +257,6 @@ public sealed record BrokerFacts(int Id, bool IsFenced = false, string? Versions
     /// <summary>The node's self-report; null for Apache Kafka brokers, or if the client may not read it.</summary>
     public NodeReport? Report { get; init; }
 
-    /// <inheritdoc cref="Model.LeftTierStore"/>
-    public string? LeftTierStore { get; init; }
-
     /// <summary>Null without <see cref="NodeReport.Clock"/>.</summary>
     internal ClockRange? Clock { get; init; }
 }

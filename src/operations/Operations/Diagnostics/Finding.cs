@@ -102,7 +102,6 @@ public static class Checks
         new SilentCluster(),
         new SilentCoordinators(),
         new SilentTier(),
-        new LeftRecords(),
         new FullDisks(),
         new FailedConnectors(),
         new FailedQueries(),

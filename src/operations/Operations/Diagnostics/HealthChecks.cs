@@ -208,21 +208,6 @@ internal sealed class SilentTier : ICheck
     }
 }
 
-/// <summary>Finds records left behind in a tiered store that brokers are no longer configured to use.</summary>
-internal sealed class LeftRecords : ICheck
-{
-    public IEnumerable<Finding> Check(Facts facts) =>
-        facts.Brokers.Where(broker => broker.LeftTierStore is not null)
-            .GroupBy(broker => broker.LeftTierStore)
-            .Select(group => new Finding(
-                Danger.Warning,
-                $"Old records of topics are in the tiered storage {group.Key}, and cannot be read: milena.tier.url of these brokers names another one: "
-                    + $"{Checks.Names([.. group.Select(broker => $"{broker.Id}")])}.",
-                "Copy all objects from there into the new one without overwriting any. Then delete the file tier.store of each broker, "
-                    + "which its log names, and start it again.")
-            { About = group.Key!, Subject = Subject.Broker(group.First().Id) });
-}
-
 /// <summary>Reports checks skipped for lack of node reports, so that no findings is not mistaken for health.</summary>
 internal sealed class MissingReports : ICheck
 {

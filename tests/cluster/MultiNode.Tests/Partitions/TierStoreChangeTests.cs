@@ -1,9 +1,8 @@
 using Milena.Client;
 using Milena.Host;
+using Milena.Host.Configuration;
 using Milena.Host.Services;
 using Milena.Model;
-using Milena.Node;
-using Milena.Operations.Modules.Monitoring;
 using Milena.Support;
 using Milena.Support.Nodes;
 
@@ -27,9 +26,9 @@ public sealed class TierStoreChangeTests : IDisposable
     }
 
     [Fact]
-    public async Task A_node_warns_until_the_old_records_are_in_the_new_store_and_can_be_read_again()
+    public async Task A_node_starts_with_another_store_only_when_that_has_the_old_records()
     {
-        await using var cluster = new InProcessCluster(1) { Modules = NodeModules.All };
+        await using var cluster = new InProcessCluster(1);
         var node = await StartAsync(cluster, _oldStore);
         await using (var client = node.CreateClient())
         {
@@ -45,23 +44,10 @@ public sealed class TierStoreChangeTests : IDisposable
         }
 
         await cluster.StopAsync(1);
-        using var logs = new CapturedLogs();
-        node = await StartAsync(cluster, _newStore, logs);
-        var old = new Uri(_oldStore.FullName).AbsoluteUri;
-        Assert.Single(logs.Messages, line => line.Contains(old, StringComparison.Ordinal));
-        Assert.Contains(old, Assert.Single(await GetLeftRecordsAlertsAsync(node)), StringComparison.Ordinal);
-        await using (var client = node.CreateClient())
-        {
-            var broker = ConfigResource.Broker(1);
-            Assert.Equal(
-                old,
-                (await client.Admin.DescribeConfigsAsync([broker], [LeftTierStore.Setting]))
-                    .Values[broker][LeftTierStore.Setting].Value);
-            await SendAsync(cluster, client, 2);
-        }
+        var error = await Assert.ThrowsAsync<StartupException>(() => StartAsync(cluster, _newStore));
+        Assert.Contains("lacks records of orders-0 below offset 2", error.Message, StringComparison.Ordinal);
+        Assert.Contains(new Uri(_oldStore.FullName).AbsoluteUri, error.Message, StringComparison.Ordinal);
 
-        // Copy the old store's files to the new store, and delete the file that records the previous store.
-        await cluster.StopAsync(1);
         foreach (var file in _oldStore.EnumerateFiles("*", SearchOption.AllDirectories))
         {
             var path = Path.Combine(_newStore.FullName, Path.GetRelativePath(_oldStore.FullName, file.FullName));
@@ -69,11 +55,10 @@ public sealed class TierStoreChangeTests : IDisposable
             file.CopyTo(path);
         }
 
-        File.Delete(Path.Combine(cluster.FolderOf(1), TierStoreService.FileName));
         node = await StartAsync(cluster, _newStore);
-        Assert.Empty(await GetLeftRecordsAlertsAsync(node));
         await using (var client = node.CreateClient())
         {
+            await SendAsync(cluster, client, 2);
             using var timeout = new CancellationTokenSource(Wait.Timeout);
             var read = new List<int>();
             await foreach (var record in client.ConsumeAsync<string, int>(
@@ -88,39 +73,12 @@ public sealed class TierStoreChangeTests : IDisposable
 
             Assert.Equal([0, 1, 2], read);
         }
-    }
 
-    [Fact]
-    public async Task Switching_back_warns_about_the_new_store_and_an_unreadable_state_file_does_not_prevent_startup()
-    {
-        await using var cluster = new InProcessCluster(1) { Modules = NodeModules.All };
-        var node = await StartAsync(cluster, _oldStore);
-        await using (var client = node.CreateClient())
-        {
-            await client.Admin.CreateTopicAsync(
-                Topic, configs: new Dictionary<string, string> { ["remote.storage.enable"] = "true" });
-        }
-
+        // The old store lacks the newest record, until the operator gives that up.
         await cluster.StopAsync(1);
-        await StartAsync(cluster, _newStore);
-        await cluster.StopAsync(1);
-        node = await StartAsync(cluster, _oldStore);
-        Assert.Contains(
-            new Uri(_newStore.FullName).AbsoluteUri,
-            Assert.Single(await GetLeftRecordsAlertsAsync(node)),
-            StringComparison.Ordinal);
-        await cluster.StopAsync(1);
-
-        // Replace the state file with a non-empty directory, so that it can be neither read nor overwritten.
-        var stateFile = Path.Combine(cluster.FolderOf(1), TierStoreService.FileName);
-        File.Delete(stateFile);
-        Directory.CreateDirectory(Path.Combine(stateFile, "full"));
-        using var logs = new CapturedLogs();
-        await StartAsync(cluster, _oldStore, logs);
-        Assert.Single(
-            logs.Messages,
-            line => line.Contains(stateFile, StringComparison.Ordinal)
-                && line.Contains("does not warn", StringComparison.Ordinal));
+        await Assert.ThrowsAsync<StartupException>(() => StartAsync(cluster, _oldStore));
+        File.Delete(Path.Combine(cluster.FolderOf(1), TierStoreService.FileName));
+        await StartAsync(cluster, _oldStore);
     }
 
     [Fact]
@@ -154,7 +112,7 @@ public sealed class TierStoreChangeTests : IDisposable
             () => string.Join('\n', Directory.GetFileSystemEntries(storePath, "*", SearchOption.AllDirectories)));
     }
 
-    private static Task<MilenaNode> StartAsync(InProcessCluster cluster, DirectoryInfo store, CapturedLogs? logs = null)
+    private static Task<MilenaNode> StartAsync(InProcessCluster cluster, DirectoryInfo store)
     {
         string[] settings =
         [
@@ -166,9 +124,7 @@ public sealed class TierStoreChangeTests : IDisposable
             "--set", "group.initial.rebalance.delay.ms=0",
             "--set", "offsets.topic.num.partitions=1",
         ];
-        return logs is null
-            ? cluster.StartAsync(1, join: "", more: settings)
-            : cluster.StartAsync(1, logs, join: "", more: settings);
+        return cluster.StartAsync(1, join: "", more: settings);
     }
 
     /// <summary>Sends a record, and waits until it is uploaded and deleted from the local disk.</summary>
@@ -178,9 +134,4 @@ public sealed class TierStoreChangeTests : IDisposable
         var log = cluster[1].Replicas.Find(Partition)!.Log;
         await Wait.UntilAsync(() => log.LogStartOffset == value + 1, () => "the record has left the disk");
     }
-
-    private static async Task<IEnumerable<string>> GetLeftRecordsAlertsAsync(MilenaNode node) =>
-        (await node.Context.Get<AlertsService>().GetHealthAsync(Wait.Timeout, CancellationToken.None)).Alerts
-            .Where(alert => alert.Id.StartsWith("LeftRecords", StringComparison.Ordinal))
-            .Select(alert => alert.Finding.Problem);
 }

@@ -166,7 +166,7 @@ public sealed class AlertAdviceTests : IDisposable
     }
 
     [SkippableFact]
-    [FollowsAdvice(typeof(SilentTier), typeof(LeftRecords), typeof(SilentCluster))]
+    [FollowsAdvice(typeof(SilentTier), typeof(SilentCluster))]
     public async Task Tiered_storage_is_lost_and_then_replaced()
     {
         Skip.IfNot(TestProfile.IsNightly, NightlyOnlyReason);
@@ -185,17 +185,13 @@ public sealed class AlertAdviceTests : IDisposable
         Directory.Move(PathOf("unmounted"), PathOf("old"));
         await alerts.WaitUntilClearedAsync();
 
-        // The node restarts with a different store, which leaves the tiered records behind in the old one.
+        // The node restarts with a copy of the store.
         _node.Stop();
         var silent = await alerts.WaitForAlertAsync<SilentCluster>("See which brokers do not respond");
         Assert.Contains(
             _node.Address,
             (await _commands.RunAsync(NodeCommands.ExtractCommand(silent))).Output,
             StringComparison.Ordinal);
-        StartWith("new");
-        await alerts.WaitUntilClearedAsync();
-
-        await alerts.WaitForAlertAsync<LeftRecords>("without overwriting any. Then delete the file tier.store");
         foreach (var file in Directory.GetFiles(PathOf("old"), "*", SearchOption.AllDirectories))
         {
             var copy = new FileInfo(Path.Combine(PathOf("new"), Path.GetRelativePath(PathOf("old"), file)));
@@ -206,9 +202,6 @@ public sealed class AlertAdviceTests : IDisposable
             }
         }
 
-        _node.AwaitOutput(Path.Combine(_node.Data, "tier.store"));
-        File.Delete(Path.Combine(_node.Data, "tier.store"));
-        _node.Stop();
         StartWith("new");
         await alerts.AllClearedAsync();
         Assert.Contains(

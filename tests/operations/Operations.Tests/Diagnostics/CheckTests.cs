@@ -19,7 +19,7 @@ public sealed class CheckTests
         [
             "LeaderlessPartitions", "MissingReplicas", "SilentBrokers", "SilentCluster", "SilentCoordinators",
             "FailedDirectories",
-            "QuorumWithoutLeader", "SilentTier", "LeftRecords", "RefusedRecords", "FullDisks", "FailedConnectors",
+            "QuorumWithoutLeader", "SilentTier", "RefusedRecords", "FullDisks", "FailedConnectors",
             "FailedQueries",
             "HeldUpMirrors", "IncompleteMirrors", "SilentServices", "ExpiringCertificates", "LateGroups",
         ];
@@ -63,11 +63,6 @@ public sealed class CheckTests
         AssertFinding<QuorumWithoutLeader>(
             Danger.Serious, "no leader", new Facts { QuorumLeader = -1 }, new Facts { QuorumLeader = 1 });
         AssertFinding<SilentTier>(Danger.Warning, "used: t.", new Facts { WithoutTier = ["t"] }, Topics(Topic()));
-        AssertFinding<LeftRecords>(
-            Danger.Warning,
-            "file:///old",
-            Brokers(new(1) { LeftTierStore = "file:///old" }, new(2)),
-            Brokers(ThreeBrokers));
         AssertFinding<AbandonedGroups>(
             Danger.Notice, "g (lag 5)", Group(members: 0, read: 5), Group(members: 1, read: 5));
         AssertFinding<AbandonedGroups>(
