@@ -112,8 +112,10 @@ public sealed class TierConflictGuideTests : IDisposable
         }
 
         reader.Run($"rm -r '{node.Data}'; mv old '{node.Data}'; mv '{Store}' away");
-        node.Start();
+        node.Start("--set", $"milena.repair.accept-loss={Topic}-0");
         reader.Run($"printf 'invoice %d\\n' 4 5 | milena produce {Topic} --key late");
+        node.Stop();
         reader.Run($"mv away '{Store}'");
+        node.Start();
     }
 }

@@ -22,6 +22,8 @@ public sealed class TieredLossTests : IAsyncLifetime
 
     private static readonly TopicPartition Partition = new(Topic, 0);
 
+    private static readonly string[] AcceptLoss = ["--set", $"milena.repair.accept-loss={LogFolder}"];
+
     private readonly DirectoryInfo _root = Directory.CreateTempSubdirectory("milena-tiered-loss-");
     private readonly InProcessCluster _cluster = new(1);
 
@@ -125,17 +127,29 @@ public sealed class TieredLossTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task Records_that_an_old_copy_takes_while_the_store_fails_raise_an_alert_and_stay_on_the_disk()
+    public async Task An_old_copy_takes_no_records_while_the_store_fails_and_then_continues_after_it()
     {
         ReplaceDisk(Copy.Early);
         Directory.Move(Store, UnmountedStore);
         await StartNodeAsync();
+        await Wait.UntilAsync(() => _cluster[1].Replicas.Tiers!.IsUnreachable);
+
+        Directory.Move(UnmountedStore, Store);
+
+        await AssertLogContinuesAtAsync(StoreEnd);
+    }
+
+    [Fact]
+    public async Task Records_that_an_old_copy_takes_while_the_store_fails_raise_an_alert_and_stay_on_the_disk()
+    {
+        ReplaceDisk(Copy.Early);
+        Directory.Move(Store, UnmountedStore);
+        await StartNodeAsync(AcceptLoss);
         var batch = Batches.Plain(valueBytes: 77);
         Assert.Equal(EarlyEnd, Wire.Append(batch));
 
-        Directory.Move(UnmountedStore, Store);
-        await WhenLossIsReportedAsync("stops copying");
         await _cluster.StopAsync(1);
+        Directory.Move(UnmountedStore, Store);
         await StartNodeAsync();
 
         await WhenLossIsReportedAsync("stops copying");
@@ -153,10 +167,12 @@ public sealed class TieredLossTests : IAsyncLifetime
     {
         ReplaceFiles(Copy.Early, Copy.Early);
         Directory.Move(Store, UnmountedStore);
-        await StartNodeAsync();
+        await StartNodeAsync(AcceptLoss);
         Assert.Equal(EarlyEnd, Wire.Append(Batches.Plain()));
+        await _cluster.StopAsync(1);
 
         Directory.Move(UnmountedStore, Store);
+        await StartNodeAsync();
 
         await WhenLossIsReportedAsync("stops copying");
         Assert.InRange(Assert.Single(_cluster[1].Replicas.Repairs.Damage).Range.From, 0, EarlyEnd);
@@ -173,7 +189,7 @@ public sealed class TieredLossTests : IAsyncLifetime
         await WhenLossIsReportedAsync("stops copying");
         await _cluster.StopAsync(1);
 
-        await StartNodeAsync("--set", $"milena.repair.accept-loss={LogFolder}");
+        await StartNodeAsync(AcceptLoss);
         await WhenLossIsRecordedAsync("replaces them");
         await MoveAllRecordsToStoreAsync();
         await _cluster.StopAsync(1);
@@ -287,12 +303,12 @@ public sealed class TieredLossTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task A_log_that_knows_of_no_loss_leads_after_a_crash_although_the_store_fails()
+    public async Task A_log_whose_loss_is_accepted_leads_after_a_crash_although_the_store_fails()
     {
         _cluster.ForgetCleanStop(1);
         Directory.Move(Store, UnmountedStore);
 
-        await StartNodeAsync();
+        await StartNodeAsync(AcceptLoss);
 
         Assert.Equal(LatestEnd, Wire.Append(Batches.Plain()));
         Assert.NotNull(LocalLog.UncheckedEnd);
@@ -307,7 +323,7 @@ public sealed class TieredLossTests : IAsyncLifetime
     public async Task The_loss_of_a_segment_that_was_not_copied_yet_does_not_cut_off_the_tiered_records()
     {
         Directory.Move(Store, UnmountedStore);
-        await StartNodeAsync();
+        await StartNodeAsync(AcceptLoss);
         await SetLocalRetentionAsync(ConfigChange.Set(LocalRetention, "1"));
         await Wait.UntilAsync(() => LocalLog.NextSegmentBase(StoreEnd) is not null);
         await SetLocalRetentionAsync(ConfigChange.Reset(LocalRetention));
@@ -326,7 +342,7 @@ public sealed class TieredLossTests : IAsyncLifetime
     {
         ReplaceFiles(Copy.Early, Copy.Early);
         Directory.Move(Store, UnmountedStore);
-        await StartNodeAsync(settings);
+        await StartNodeAsync(settings is [] ? AcceptLoss : settings);
         Assert.Equal(EarlyEnd, Wire.Append(Batches.Plain(records: LatestEnd - EarlyEnd)));
         await _cluster.StopAsync(1);
         Directory.Move(UnmountedStore, Store);
