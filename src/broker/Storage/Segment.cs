@@ -154,7 +154,9 @@ internal sealed class Segment
     /// <summary>Reads the arrival of a recovered segment from its file.</summary>
     public void LoadArrival(long nowMs)
     {
-        Volatile.Write(ref _arrivalMs, _disk.GetWriteTimeMs(Path) ?? nowMs);
+        var storedMs = _disk.GetWriteTimeMs(Path);
+        Volatile.Write(ref _arrivalMs, storedMs ?? nowMs);
+        _isArrivalStored = storedMs is not null;
         LimitArrival(nowMs);
     }
 

@@ -51,8 +51,10 @@ public sealed class ArrivalRetentionTests
                     break;
             }
 
+            // A copy may start later than its source, after records that compaction has removed.
+            var formerStart = (int)fixture.Log.LogStartOffset;
             fixture.Log.DeleteExpiredSegments(fixture.Log.LogEndOffset);
-            var deleted = arrivalsMs.Take((int)fixture.Log.LogStartOffset);
+            var deleted = arrivalsMs[formerStart..(int)fixture.Log.LogStartOffset];
             Assert.All(deleted, arrivalMs => Assert.True(fixture.Time.NowMs - arrivalMs > RetentionMs));
         }
 
