@@ -462,12 +462,12 @@ internal readonly struct ReplicaReader(
 
     /// <summary>
     /// Sends a follower that catches up the <see cref="LogSlice.Age"/> of the records in seconds, so that their
-    /// retention does not begin again there. It reuses a field that otherwise comes only with an error.
+    /// retention does not begin again there.
     /// </summary>
     private void AddAge(LogSlice slice)
     {
         const int MinAgeSeconds = 10;
-        if (IsConsumer || !limits.CarriesSnapshotId)
+        if (IsConsumer)
         {
             return;
         }
@@ -475,7 +475,7 @@ internal readonly struct ReplicaReader(
         var seconds = (int)slice.Age.TotalSeconds;
         if (seconds >= MinAgeSeconds)
         {
-            data.CurrentLeader = new() { LeaderId = -1, LeaderEpoch = seconds };
+            data.AgeSeconds = seconds;
         }
     }
 

@@ -376,8 +376,7 @@ internal sealed class ReplicaFetcher
         var append = new ReplicaActor.AppendFetched(
             position, data.Records.Memory, data.HighWatermark, data.LogStartOffset, reply)
         {
-            // The leader sends the records' age in this field, which is otherwise -1 here.
-            Age = TimeSpan.FromSeconds(Math.Max(0, data.CurrentLeader.LeaderEpoch)),
+            Age = TimeSpan.FromSeconds(data.AgeSeconds),
         };
 
         // The leader sends how far it may have compacted in these two fields, which are otherwise -1 here.

@@ -47,6 +47,7 @@ response
       DivergingEpoch EpochEndOffset 12+ tag 0 12+             # where the leader's log parts from the follower's; absent where it does not
         Epoch int32 12+ = -1                                  # the largest epoch that the leader holds and that is not above the follower's
         EndOffset int64 12+ = -1                              # where the epoch ends, exclusive; -1 for none
+      AgeSeconds int32 15+ tag 10000 15+ ignorable            # Milena's own, for followers: how long ago the records reached the partition, at least
       CurrentLeader LeaderIdAndEpoch 12+ tag 1 12+            # who leads now, when the client asked another broker; absent when it did not
         LeaderId int32 12+ = -1                               # the broker that leads, -1 where unknown
         LeaderEpoch int32 12+ = -1                            # the leader epoch, -1 where unknown
