@@ -16,7 +16,6 @@ public sealed class ShareCoordinator : ICoordinator
 
     private readonly Dictionary<SharePartitionId, ShareState> _states = [];
     private readonly HashSet<Guid> _deletedTopics = [];
-    private readonly FlushedReplies _replies = new();
     private readonly ShareSettings _settings;
     private readonly ShareResponses _responses;
     private readonly SharePruneScheduler _pruneScheduler;
@@ -59,7 +58,7 @@ public sealed class ShareCoordinator : ICoordinator
             _ => throw new ArgumentException(
                 $"{request.Request.GetType().Name} is no affair of the share coordinator.", nameof(request)),
         };
-        _replies.SendOrHoldReply(request.ReplyTo, response, effects);
+        effects.Reply(request.ReplyTo, response);
     }
 
     /// <summary>Removes the states of deleted topics.</summary>
@@ -87,13 +86,12 @@ public sealed class ShareCoordinator : ICoordinator
         {
             _pruneScheduler.CompleteCall(prune, now, effects);
         }
-        else if (call is FlushShareLog flush)
-        {
-            _replies.CompleteFlush(flush, effects);
-        }
     }
 
-    public void Unload(DateTimeOffset now, CoordinatorEffects effects) => _replies.FailReplies(effects);
+    public void Unload(DateTimeOffset now, CoordinatorEffects effects)
+    {
+        // This coordinator holds back no response.
+    }
 
     /// <summary>
     /// The state as text, one sorted line per share partition, for tests that compare two coordinators.
@@ -219,7 +217,6 @@ public sealed class ShareCoordinator : ICoordinator
                 Batches: []);
             _states[id] = state;
             AppendRecord(ShareRecords.Snapshot(id, state), effects);
-            FlushFirstStartOffset(id, before: null, state, effects);
         }
 
         return new() { Partition = id.Partition, ErrorCode = error, ErrorMessage = message };
@@ -261,8 +258,6 @@ public sealed class ShareCoordinator : ICoordinator
                 _states[id] = next;
                 AppendRecord(ShareRecords.Update(id, next, batches), effects);
             }
-
-            FlushFirstStartOffset(id, state, next, effects);
         }
 
         return new() { Partition = id.Partition, ErrorCode = error, ErrorMessage = message };
@@ -355,21 +350,6 @@ public sealed class ShareCoordinator : ICoordinator
         }
 
         return new() { Partition = id.Partition, ErrorCode = error, ErrorMessage = message };
-    }
-
-    /// <summary>
-    /// A group whose start offset a power cut takes would choose it again, and skip its backlog. A lost reset would
-    /// skip records too. The loss of a later update only repeats records.
-    /// </summary>
-    /// <param name="before">Null if the state is created or reset.</param>
-    private static void FlushFirstStartOffset(
-        in SharePartitionId id, ShareState? before, ShareState after, CoordinatorEffects effects)
-    {
-        var isFirst = before is not { StartOffset: >= 0 } && after.StartOffset >= 0;
-        if (isFirst && !effects.Calls.OfType<FlushShareLog>().Any())
-        {
-            effects.Calls.Add(new FlushShareLog(id));
-        }
     }
 
     private void RemoveStatesOfDeletedTopics(CoordinatorEffects effects)

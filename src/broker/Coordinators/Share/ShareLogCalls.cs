@@ -6,14 +6,11 @@ using Milena.Replication;
 
 namespace Milena.Coordinators.Share;
 
-/// <summary>A call that flushes the log that stores a share partition's state.</summary>
-internal sealed record FlushShareLog(SharePartitionId Example);
-
 /// <summary>Executes a share coordinator's calls on its own log.</summary>
 public sealed class ShareLogCalls(ReplicaHost replicas, MetadataStore metadata) : ICoordinatorCalls
 {
     public Task RunAsync(object call, int leaderEpoch, CancellationToken dropped) =>
-        call is FlushShareLog flush ? FlushLogAsync(flush) : PruneLogAsync((PruneShareLog)call, dropped);
+        PruneLogAsync((PruneShareLog)call, dropped);
 
     private Replica? FindReplica(SharePartitionId example)
     {
@@ -24,9 +21,6 @@ public sealed class ShareLogCalls(ReplicaHost replicas, MetadataStore metadata) 
 
         return replicas.Find(new TopicPartition(topic.Name, example.PartitionFor(topic.Partitions.Length)));
     }
-
-    private Task FlushLogAsync(FlushShareLog flush) =>
-        FindReplica(flush.Example) is { } replica ? replicas.Logs.FlushAsync(replica.Log) : Task.CompletedTask;
 
     /// <summary>Deletes old records. Failures are ignored, because the next pruning deletes them too.</summary>
     private async Task PruneLogAsync(PruneShareLog prune, CancellationToken dropped)

@@ -20,20 +20,6 @@ public sealed class ShareCoordinatorTests
     public ShareCoordinatorTests() => _coordinator = new ShareCoordinator(_settings);
 
     [Fact]
-    public void A_request_that_waits_for_a_flush_fails_when_the_coordinator_moves()
-    {
-        var request = new InitializeShareGroupStateRequest
-        {
-            GroupId = "g",
-            Topics = [new() { TopicId = Topic, Partitions = [new() { StartOffset = 5 }] }],
-        };
-        _coordinator.Handle(new CoordinatorRequest(request, 0, "", "", new object()), _now, _effects);
-        _coordinator.Unload(_now, _effects);
-        var response = Assert.IsType<InitializeShareGroupStateResponse>(Assert.Single(_effects.Replies).Response);
-        Assert.Equal(ErrorCode.NotCoordinator, response.Results[0].Partitions[0].ErrorCode);
-    }
-
-    [Fact]
     public void Progress_at_reused_offsets_is_forgotten_but_a_reset_is_kept()
     {
         Initialize(stateEpoch: 1, startOffset: 50);
@@ -264,12 +250,6 @@ public sealed class ShareCoordinatorTests
         where TResponse : IResponseMessage
     {
         _coordinator.Handle(new CoordinatorRequest(request, 1, "", "", new object()), _now, _effects);
-        if (_effects.Calls is [var flush])
-        {
-            Assert.Empty(_effects.Replies);
-            _coordinator.Returned(flush, _now, _effects);
-        }
-
         var response = Assert.Single(_effects.Replies).Response;
         ApplyEffects();
         var successor = new ShareCoordinator(_settings);
