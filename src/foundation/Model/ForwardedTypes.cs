@@ -6,7 +6,6 @@ using Milena.Model;
 [assembly: TypeForwardedTo(typeof(DropCause))]
 [assembly: TypeForwardedTo(typeof(DropReport))]
 [assembly: TypeForwardedTo(typeof(Invariant))]
-[assembly: TypeForwardedTo(typeof(LeftTierStore))]
 [assembly: TypeForwardedTo(typeof(MemoryLimitException))]
 [assembly: TypeForwardedTo(typeof(MemoryReservation))]
 [assembly: TypeForwardedTo(typeof(NodeReports))]
