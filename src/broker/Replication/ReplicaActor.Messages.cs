@@ -44,7 +44,7 @@ public sealed partial class ReplicaActor
     /// <param name="Batch">
     /// The base offset and leader epoch are written into it. It must not change until the reply releases it.
     /// </param>
-    /// <param name="Acks">When to reply. 0: once the batch is in the log. -1: once it is below the high watermark.</param>
+    /// <param name="Acks">When to reply. 0: once the batch is in the log. -1: once it is committed.</param>
     /// <param name="TimeoutMs">How long the append may wait to be committed.</param>
     /// <param name="LeaderEpoch">
     /// Append only in this leader epoch, because the batch may be based on state that is invalid in a later epoch.

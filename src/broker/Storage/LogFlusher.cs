@@ -202,7 +202,7 @@ internal sealed class LogFlusher(
         var hasNewFiles = active != _flushedSegment || !epochs.IsSynced || _isFullFlushUnfinished;
         if (hasNewFiles || truncations != _syncedTruncations)
         {
-            return SyncAllFiles(long.MaxValue);
+            return SyncAllFiles(long.MaxValue, joinsJournal);
         }
 
         if (targetOffset <= offsets.Flushed || !active.TryAcquire())
@@ -230,11 +230,12 @@ internal sealed class LogFlusher(
     }
 
     /// <returns>False when there was nothing to flush.</returns>
-    private bool SyncAllFiles(long upToOffset)
+    private bool SyncAllFiles(long upToOffset, bool joinsJournal = false)
     {
         var startedMs = folder.Environment.MonotonicMs;
         var truncations = segments.Truncations;
         var active = segments.Active;
+        var size = active.Size;
         var targetOffset = Math.Min(upToOffset, offsets.End);
         if (_journal.Current is { } journaled && IsOutdated(journaled))
         {
@@ -257,7 +258,12 @@ internal sealed class LogFlusher(
             completeness.WriteSummary();
         }
 
-        folder.Disk.SyncFolder(folder.FullPath);
+        var hasSyncedFolder = joinsJournal && _journal.Join(active, size, truncations);
+        if (!hasSyncedFolder)
+        {
+            folder.Disk.SyncFolder(folder.FullPath);
+        }
+
         _isFullFlushUnfinished = false;
         if (targetOffset >= active.BaseOffset)
         {

@@ -1,7 +1,7 @@
 namespace Milena.Storage;
 
 /// <summary>
-/// The offsets that a log's writer and its flushes publish to readers on other threads. <see cref="Log"/> describes each.
+/// The offsets that a log's writer and flushes publish to other threads. <see cref="Log"/> describes each.
 /// </summary>
 internal sealed class LogOffsets(long start, long highWatermark, long end)
 {

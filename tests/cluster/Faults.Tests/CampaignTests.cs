@@ -141,7 +141,7 @@ public sealed class CampaignTests(ITestOutputHelper output)
         Skip.IfNot(TestProfile.IsNightly, "it tests the power cut for a minute; PROFILE=nightly has it");
         Skip.If(Nodes.SmallDisk.WhyNot is not null, Nodes.SmallDisk.WhyNot);
         var result = Run(FaultsOptions.Parse(
-            ["--seconds", "1", "--rate", "300", "--kinds", "power-cut-all", "--set", "milena.acceptable.loss.ms=600000"]));
+            "--seconds 1 --rate 300 --kinds power-cut-all --set milena.acceptable.loss.ms=600000".Split(' ')));
         Assert.Contains(result.Violations, violation => violation.Kind == ViolationKind.Lost);
         Assert.DoesNotContain(result.Violations, violation => violation.Kind == ViolationKind.CommitLost);
     }

@@ -11,11 +11,12 @@ internal sealed class JournalMembership(LogFolder folder, LogSegments segments)
     public JournaledSegment? Current => _current;
 
     /// <summary>Lets the journal take what follows the synced bytes of the active segment.</summary>
-    public void Join(Segment active, int syncedBytes, int truncations)
+    /// <returns>True if it has created a marker, and so has synced the folder.</returns>
+    public bool Join(Segment active, int syncedBytes, int truncations)
     {
         if (_current is { IsOpen: true })
         {
-            return;
+            return false;
         }
 
         try
@@ -26,11 +27,13 @@ internal sealed class JournalMembership(LogFolder folder, LogSegments segments)
             _current = joined;
             ChangeFolder(() => folder.Disk.Open(marker.Path, FileOpenMode.ReadWrite).Dispose());
             joined.IsOpen = true;
+            return true;
         }
         catch (Exception error) when (error.IsShortage())
         {
             // The records are durable. The log goes on syncing its own file, and tries again each time.
             StorageEvents.JournalNotJoined(folder.Environment.Logger, folder.TopicPartition, error.Message);
+            return false;
         }
     }
 

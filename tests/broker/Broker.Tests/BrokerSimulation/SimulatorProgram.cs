@@ -16,7 +16,9 @@ internal static class SimulatorProgram
     public const string RealThreadOption = "--start-real-thread";
 
     private static readonly string[] Options =
-        [TraceOption, StepsOption, ScaleOption, ReplacedLeaderOption, PowerCutsOption, RealTimerOption, RealThreadOption];
+    [
+        TraceOption, StepsOption, ScaleOption, ReplacedLeaderOption, PowerCutsOption, RealTimerOption, RealThreadOption,
+    ];
 
     /// <summary>Real time. No step takes nearly as long, even on a busy machine.</summary>
     private static readonly TimeSpan MaxStepDuration = TimeSpan.FromMinutes(1);

@@ -163,7 +163,7 @@ public sealed class FetchSizingTests
     {
         // With an acceptable loss, so that the journal's reads do not count.
         var cluster = new TestCluster(settings:
-            [("min.insync.replicas", "1"), ("log.segment.bytes", "10000000"), ("milena.acceptable.loss.ms", "3600000")]);
+            [("min.insync.replicas", "1"), ("log.segment.bytes", "10000000"), ("milena.acceptable.loss.ms", "60000")]);
         cluster.Clocks[1] = _time;
         var node = cluster.StartNode(1);
         cluster.Controller.CreateTopic(TestCluster.Topic, Partitions, [1]);

@@ -6,7 +6,7 @@ using Milena.Support;
 
 namespace Milena.Broker.Tests.Storage;
 
-/// <summary>Logs that share a journal, against a list of their records, with a power cut at any disk operation.</summary>
+/// <summary>Logs that share a journal, against a list of their records, with a power cut at any moment.</summary>
 public sealed class JournalCrashTests
 {
     public static TheoryData<int> Seeds() => new(TestProfile.Seeds(usual: 25, nightly: 2_500));
@@ -152,7 +152,8 @@ public sealed class JournalCrashTests
             }
         }
 
-        private void NoteFlushedOffset(Log log) => _expected[log.TopicPartition.Partition].DurableEnd = log.FlushedOffset;
+        private void NoteFlushedOffset(Log log) =>
+            _expected[log.TopicPartition.Partition].DurableEnd = log.FlushedOffset;
 
         private void FlushOnFullDisk(ExpectedLog expected, Log log)
         {
@@ -184,8 +185,8 @@ public sealed class JournalCrashTests
                 log.OnHighWatermark(log.FlushedOffset);
             }
 
-            using var cleaner = new LogCleaner(
-                () => [_directory], () => new CleanerSettings { DedupeBufferSize = 1 << 16 }, _time, NullLogger.Instance);
+            var settings = new CleanerSettings { DedupeBufferSize = 1 << 16 };
+            using var cleaner = new LogCleaner(() => [_directory], () => settings, _time, NullLogger.Instance);
             cleaner.CleanNext();
         }
 
@@ -298,7 +299,8 @@ public sealed class JournalCrashTests
             {
                 JournalFileBytes = (Min: 4000, Max: 8000),
             };
-            Assert.True(LogDirectory.TryOpen(DataPath, "cluster", 1, environment, out var opened, out var problem), problem);
+            var isOpen = LogDirectory.TryOpen(DataPath, "cluster", 1, environment, out var opened, out var problem);
+            Assert.True(isOpen, problem);
             opened!.LoadLogs(GetSettings, threads: 1);
             return opened;
         }

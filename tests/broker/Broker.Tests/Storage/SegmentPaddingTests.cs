@@ -5,7 +5,7 @@ using Milena.Support;
 
 namespace Milena.Broker.Tests.Storage;
 
-/// <summary>Release 0.5.0 wrote padding after the last batch. Recovery must not take it for records or damage.</summary>
+/// <summary>Release 0.5.0 wrote padding after the last batch. It is neither records nor damage.</summary>
 public sealed class SegmentPaddingTests
 {
     private const int SectorBytes = 512;

@@ -4,7 +4,7 @@ namespace Milena.Broker.Tests.BrokerSimulation;
 /// <param name="Settings">Broker settings, each as <c>name=value</c>.</param>
 internal sealed record ClusterOptions(int NodeCount, IReadOnlyList<string> Settings)
 {
-    /// <summary>Whether records are acknowledged before they are synced, so that only one node may lose power.</summary>
+    /// <summary>Whether unsynced records are acknowledged, so that only one node may lose power.</summary>
     public bool AcceptsLoss { get; init; }
 
     /// <summary>Whether clients act at the same moments, so that a broker has several requests in progress.</summary>
