@@ -15,7 +15,7 @@ public sealed partial class LogDirectory
         }
 
         RunInParallel(folders, threads, folder => GuardDiskAccess(() => replay.FindMarkers(folder)));
-        foreach (var path in Journal.FilePaths)
+        foreach (var path in Journal.GetFilePaths(FullPath))
         {
             replay.Replay(path);
         }

@@ -65,7 +65,7 @@ public sealed partial class LogDirectory : IDisposable
         _checkpoints = new DirectoryCheckpoints(environment, path, () => _logs.Select(entry => entry.Value));
         _topicIds = new TopicIdFile(environment.Disk, path, _logs);
         _folders = new PartitionFolders(environment, path);
-        Journal = new Journal(environment, path);
+        Journal = new Journal(environment, path, () => _logs.Values.Any(log => log.HasDiskFailed));
         var markerPath = Path.Combine(path, CleanShutdownFile);
         WasCleanShutdown = environment.Disk.FileExists(markerPath);
         if (WasCleanShutdown)

@@ -21,7 +21,7 @@ internal sealed class Segment
     private int _holders = 1;
     private volatile int _size;
     private volatile bool _markedForDeletion;
-    private volatile bool _truncated;
+    private volatile bool _hasChanged;
     private volatile bool _isSuspect;
     private volatile ReadPositions _readPositions;
     private volatile RecentChecks? _recentChecks;
@@ -119,7 +119,12 @@ internal sealed class Segment
     public bool CanHold(long offset) => offset - BaseOffset is >= 0 and <= int.MaxValue;
 
     /// <summary>Writes whole batches at the end. Readers do not see them before <see cref="Publish"/>.</summary>
-    public void Write(ReadOnlySpan<byte> batches) => File.Write(_size, batches);
+    public void Write(ReadOnlySpan<byte> batches)
+    {
+        // A flush can see the log's new end offset before the segment's new size.
+        _hasChanged = true;
+        File.Write(_size, batches);
+    }
 
     /// <summary>Notes one batch at <paramref name="position"/> in the indexes.</summary>
     public void IndexBatch(in RecordBatchHeader header, int position, int indexIntervalBytes)
@@ -402,7 +407,7 @@ internal sealed class Segment
     /// <summary>Makes the segment's current content durable. May run concurrently with the writer.</summary>
     public void Sync()
     {
-        if (_size > 0 || _truncated)
+        if (_size > 0 || _hasChanged)
         {
             File.Sync();
         }
@@ -451,7 +456,7 @@ internal sealed class Segment
         }
 
         _size = position;
-        _truncated = true;
+        _hasChanged = true;
         _bytesSinceIndexEntry = 0;
         CutToSize();
         StoreArrival();

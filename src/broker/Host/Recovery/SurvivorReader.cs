@@ -78,6 +78,7 @@ internal sealed class SurvivorReader(IDisk disk, NodeConfiguration configuration
 
     private IEnumerable<SurvivingLog> ReadLogs(string directory, MetaProperties identity, IntactMetadata metadata)
     {
+        var journaledEnds = JournaledEnds.Read(disk, directory);
         foreach (var folder in disk.Folders(directory).Order(StringComparer.Ordinal))
         {
             var isPartition = LogFiles.TryParseFolder(Path.GetFileName(folder), out var partition, out var isFuture);
@@ -89,6 +90,12 @@ internal sealed class SurvivorReader(IDisk disk, NodeConfiguration configuration
             var topicId = PartitionMetadata.TryRead(disk, folder) ?? Guid.Empty;
             var isKnown = metadata.TopicIds.Contains(topicId);
             var (end, maxProducerId) = ReadLogEnd(folder);
+            if (journaledEnds.TryGetValue(folder, out var journaled) && journaled.End.EndOffset > end.EndOffset)
+            {
+                end = journaled.End;
+                maxProducerId = Math.Max(maxProducerId, journaled.MaxProducerId);
+            }
+
             yield return new SurvivingLog(
                 partition.Topic, partition.Partition, topicId, isKnown, identity.DirectoryId, end, maxProducerId);
         }

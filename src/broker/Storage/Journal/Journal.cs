@@ -24,6 +24,7 @@ public sealed class Journal : IDisposable
 
     private readonly LogEnvironment _environment;
     private readonly string _directory;
+    private readonly Func<bool> _hasFailedLog;
     private readonly Lock _commitLock = new();
     private readonly Lock _writeBackLock = new();
     private readonly List<(LogFlusher Flusher, JournaledBytes Bytes)> _copied = [];
@@ -33,18 +34,19 @@ public sealed class Journal : IDisposable
     private volatile bool _needsWriteBack;
     private volatile bool _isClosed;
 
-    internal Journal(LogEnvironment environment, string directory)
+    /// <param name="hasFailedLog">Whether a log of the directory has met a disk error.</param>
+    internal Journal(LogEnvironment environment, string directory, Func<bool> hasFailedLog)
     {
+        _hasFailedLog = hasFailedLog;
         _environment = environment;
         _directory = directory;
-        _current = new JournalFile(environment.Disk, Path.Combine(directory, FilePrefix + "0"));
-        _previous = new JournalFile(environment.Disk, Path.Combine(directory, FilePrefix + "1"));
+        var paths = GetFilePaths(directory);
+        _current = new JournalFile(environment.Disk, paths[0]);
+        _previous = new JournalFile(environment.Disk, paths[1]);
     }
 
     /// <summary>Whether a full file waits for <see cref="WriteBack"/>.</summary>
     public bool NeedsWriteBack => _needsWriteBack;
-
-    internal IEnumerable<string> FilePaths => [_current.Path, _previous.Path];
 
     /// <summary>Whether a commit would probably take the log's unflushed records now.</summary>
     public static bool Accepts(Log log) => log.Flusher.CanUseJournal;
@@ -100,6 +102,12 @@ public sealed class Journal : IDisposable
                 throw Fail(error);
             }
 
+            // The system reports a write error once. If a log's own flush got it, these syncs prove nothing.
+            if (_isClosed || _hasFailedLog())
+            {
+                return;
+            }
+
             _previous.Rewind();
             _needsWriteBack = false;
         }
@@ -116,11 +124,14 @@ public sealed class Journal : IDisposable
         }
     }
 
+    internal static string[] GetFilePaths(string directory) =>
+        [Path.Combine(directory, FilePrefix + "0"), Path.Combine(directory, FilePrefix + "1")];
+
     /// <summary>Closes and deletes the files. Every log must have been closed without an error.</summary>
     internal void Delete()
     {
         Dispose();
-        foreach (var path in FilePaths)
+        foreach (var path in GetFilePaths(_directory))
         {
             _environment.Disk.DeleteFile(path);
         }

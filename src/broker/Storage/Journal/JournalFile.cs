@@ -14,8 +14,6 @@ internal sealed class JournalFile(IDisk disk, string path) : IDisposable
     private IDiskFile? _file;
     private long _length;
 
-    public string Path => path;
-
     /// <summary>The bytes that were committed since the last <see cref="Rewind"/>.</summary>
     public long Position { get; private set; }
 
@@ -59,7 +57,7 @@ internal sealed class JournalFile(IDisk disk, string path) : IDisposable
         var file = disk.Open(path, FileOpenMode.ReadWrite);
         try
         {
-            disk.SyncFolder(System.IO.Path.GetDirectoryName(path)!);
+            disk.SyncFolder(Path.GetDirectoryName(path)!);
             _length = disk.FileLength(path);
         }
         catch

@@ -1,5 +1,6 @@
 using System.Collections.Concurrent;
 using Milena.Model;
+using Milena.Platform;
 
 namespace Milena.Storage;
 
@@ -51,7 +52,7 @@ internal sealed class JournalReplay(IDisk disk)
         {
             if (entry.Position != runPosition + run.Length)
             {
-                WriteUnlessPresent(file, runPosition, run.Span);
+                WriteRun(file, runPosition, run.Span);
                 run.Clear();
                 runPosition = entry.Position;
             }
@@ -59,17 +60,24 @@ internal sealed class JournalReplay(IDisk disk)
             run.Append(entry.Batches.Span);
         }
 
-        WriteUnlessPresent(file, runPosition, run.Span);
+        WriteRun(file, runPosition, run.Span);
     }
 
-    /// <summary>After a crash of only the process, nothing is missing, and the disk may be full.</summary>
-    private static void WriteUnlessPresent(IDiskFile file, int position, ReadOnlySpan<byte> bytes)
+    /// <remarks>Also writes bytes that are there: after a failed sync, only the page cache has them.</remarks>
+    private static void WriteRun(IDiskFile file, int position, ReadOnlySpan<byte> bytes)
     {
-        using var buffer = new PooledBytes(bytes.Length);
-        var stored = buffer.Free(bytes.Length)[..bytes.Length];
-        if (file.Read(position, stored) < bytes.Length || !stored.SequenceEqual(bytes))
+        try
         {
             file.Write(position, bytes);
+        }
+        catch (IOException error) when (error.IsShortage())
+        {
+            // Some file systems need space to overwrite. After a crash of only the process, nothing is missing.
+            var stored = new byte[bytes.Length];
+            if (file.Read(position, stored) < bytes.Length || !bytes.SequenceEqual(stored))
+            {
+                throw;
+            }
         }
     }
 }

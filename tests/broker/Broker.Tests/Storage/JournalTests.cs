@@ -84,17 +84,32 @@ public sealed class JournalTests : IDiskErrorSink, IDisposable
     }
 
     [Fact]
-    public void A_replay_after_a_killed_process_writes_to_no_segment()
+    public void A_replay_after_a_killed_process_needs_no_space_in_the_segments()
     {
         _directory.Journal.Commit([Append(OpenJournaledLog(0))]);
         _directory.Dispose();
-        var written = new List<string>();
-        _disk.Fault = (operation, path) => written.AddRange(operation == DiskOperation.Write ? [path] : []);
+        _disk.Fault = (operation, path) =>
+        {
+            if (operation == DiskOperation.Write && path.EndsWith(LogFiles.LogSuffix, StringComparison.Ordinal))
+            {
+                throw DiskErrors.NoSpace();
+            }
+        };
 
         using var restarted = Load(_disk);
 
-        Assert.DoesNotContain(written, path => path.EndsWith(LogFiles.LogSuffix, StringComparison.Ordinal));
         Assert.Equal(2, Assert.Single(restarted.Logs).Value.LogEndOffset);
+    }
+
+    [Fact]
+    public void The_end_of_a_crashed_log_can_be_read_from_the_journal_without_a_replay()
+    {
+        var log = OpenJournaledLog(0);
+        _directory.Journal.Commit([Append(Append(log))]);
+
+        var ends = JournaledEnds.Read(_disk.CopyAfterCrash(new Random(1)), DataPath);
+
+        Assert.Equal(new EpochEnd(0, 3), ends[log.Folder].End);
     }
 
     [Theory]
