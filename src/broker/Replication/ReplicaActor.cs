@@ -104,6 +104,7 @@ public sealed partial class ReplicaActor : UntypedPersistentActor, IWithTimers
             case AppendFetched fetched: OnAppendFetched(fetched); break;
             case Barrier barrier: barrier.Reply.TrySetResult(_replica.Log.LogEndOffset); break;
 
+            case FlushReport.Failed failed: throw new InvalidOperationException("A flush has failed.", failed.Bug);
             case LeaderRole.Flushed: _leader.OnFlushed(); break;
             case PendingAcks.TimeoutDue: _acks.OnTimeoutDue(); break;
             case CheckIsr: _leader.OnCheckIsr(); break;

@@ -167,17 +167,18 @@ public sealed class ReplicaLogs(
     /// </summary>
     public void FlushIfDue(Log log)
     {
-        if (log.MustFlush || log.Failure is not null)
+        if (log.Failure is not null)
         {
             return;
         }
 
-        if (log.FlushDue)
+        if (!log.MustFlush && log.FlushDue)
         {
             _ = FlushAsync(log);
         }
 
-        if (log.FlushedOffset < log.LogEndOffset)
+        // Also if the log must flush now, because that flush may have begun before the last append.
+        if (!log.Settings.SyncsEveryRecord && log.FlushedOffset < log.LogEndOffset)
         {
             GetFlusher(log).FlushWithinAcceptableLoss(log);
         }

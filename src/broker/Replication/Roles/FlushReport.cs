@@ -10,6 +10,9 @@ namespace Milena.Replication;
 /// </remarks>
 internal sealed class FlushReport : IThreadPoolWorkItem
 {
+    /// <summary>The flush has met a bug. The actor must restart, or its appends would wait for ever.</summary>
+    public sealed record Failed(Exception Bug) : INoSerializationVerificationNeeded;
+
     private readonly IActorRef _actor;
     private readonly object _message;
     private readonly FlushCallback _callback;
@@ -36,7 +39,7 @@ internal sealed class FlushReport : IThreadPoolWorkItem
     {
         if (bug is not null)
         {
-            _actor.Tell(new Status.Failure(bug), ActorRefs.NoSender);
+            _actor.Tell(new Failed(bug), ActorRefs.NoSender);
         }
         else if (_loop is null)
         {
