@@ -30,7 +30,7 @@ internal sealed class TestNode(
         "group.initial.rebalance.delay.ms=0",
         "offsets.topic.num.partitions=1",
         $"{NodeKeys.DiskReserve}=0",
-        "milena.acceptable.loss.ms=60000",
+        $"{NodeKeys.AcceptableLoss}=60000",
     ];
 
     private readonly SemaphoreSlim _stateLock = new(1, 1);

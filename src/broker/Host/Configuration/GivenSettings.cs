@@ -210,8 +210,8 @@ public sealed class GivenSettings
 
     private void AddNodeSetting(string key, string value)
     {
-        // The disk reserve can change at run time, so it is kept with the broker's settings.
-        var settings = key == NodeKeys.DiskReserve ? Kafka : Own;
+        // These two can change at run time, so they are kept with the broker's settings.
+        var settings = key is NodeKeys.DiskReserve or NodeKeys.AcceptableLoss ? Kafka : Own;
         settings[key] = value;
     }
 }

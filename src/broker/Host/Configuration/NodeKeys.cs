@@ -51,6 +51,7 @@ public static class NodeKeys
 
     /// <summary>Can be changed at run time, and is therefore stored with the Kafka broker settings.</summary>
     public const string DiskReserve = Model.DiskReserve.Setting;
+    public const string AcceptableLoss = Settings.TopicSettingRules.AcceptableLoss;
 
     /// <summary>Where closed segments of topics with <c>remote.storage.enable</c> are copied to.</summary>
     public const string TierUrl = "milena.tier.url";
@@ -86,6 +87,7 @@ public static class NodeKeys
         NodeId, Data, Listen, ClusterListen, Join, QuorumListen, MetricsListen, Roles, BootstrapServers, ClientConfig,
         PortableSockets,
         MaxInFlightBytes, MaxInFlightBytesPerConnection, MaxInFlightRequests, GatherMs, CachedBytes, DiskReserve,
+        AcceptableLoss,
         ClusterTlsName, RemotingListener,
         TierUrl, .. TierSettings.Keys,
         LogLevel, LogFormat, Loggers, AllowOpenListeners, ClusterTls, HttpAuthentication, HttpTls, HttpAllowedHosts,

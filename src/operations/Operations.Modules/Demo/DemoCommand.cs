@@ -7,7 +7,6 @@ using Milena.Host.Configuration;
 using Milena.Host.Modules;
 using Milena.Operations.Modules.Consoles;
 using Milena.Sql.Modules;
-using Milena.Settings;
 
 namespace Milena.Operations.Modules.Demo;
 
@@ -36,7 +35,7 @@ internal sealed class DemoCommand(IReadOnlyList<NodeModule> modules) : ICommand
             Settings =
             [
                 KeyValuePair.Create(NodeKeys.LogLevel, "warning"),
-                KeyValuePair.Create(TopicSettingRules.AcceptableLoss, "60000"),
+                KeyValuePair.Create(NodeKeys.AcceptableLoss, "60000"),
                 .. commandLine.Settings,
             ],
         };
