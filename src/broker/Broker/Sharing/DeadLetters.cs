@@ -5,6 +5,7 @@ using Microsoft.Extensions.Logging;
 using Milena.Broker.Keys;
 using Milena.Coordinators.Runtime;
 using Milena.Coordinators.Share;
+using Milena.Metadata.Releases;
 using Milena.Model;
 using Milena.Protocol;
 using Milena.Replication;
@@ -163,6 +164,12 @@ public sealed partial class DeadLetters(BrokerContext broker, BrokerRequests oth
     /// <returns>An error message, or null if the topic exists.</returns>
     private async Task<string?> CreateMissingTopicAsync(string topicName)
     {
+        var hasAcls = broker.ReportAccess is not null;
+        if (hasAcls && ReleaseFeatures.FindBrokerBelow(broker.Image, ReleaseLevels.Release06) is { } earlier)
+        {
+            return $"Broker {earlier.Id} runs an earlier release, which would not check the readers' right to the source.";
+        }
+
         if (broker.Image.FindTopic(topicName) is not null)
         {
             return null;

@@ -1,5 +1,6 @@
 using System.IO.Enumeration;
 using System.Text.RegularExpressions;
+using Milena.Security.Rules;
 
 namespace Milena.Operations.Records.Masking;
 
@@ -38,9 +39,15 @@ public sealed partial class MaskRules
 
     internal List<FieldRule> GetFieldRules(string topic) =>
         [
-            .. _fields.Where(rule => FileSystemName.MatchesSimpleExpression(rule.Topics, topic, ignoreCase: false))
+            .. _fields.Where(rule => Matches(rule.Topics, topic) || Matches(rule.Topics, FindOrigin(topic)))
                 .Select(rule => rule.Field),
         ];
+
+    /// <summary>The topic itself, or the source of the dead letters that a broker keeps in it.</summary>
+    internal static string FindOrigin(string topic) => DefaultDeadLetterTopics.FindSource(topic) ?? topic;
+
+    private static bool Matches(string pattern, string topic) =>
+        FileSystemName.MatchesSimpleExpression(pattern, topic, ignoreCase: false);
 
     /// <summary>
     /// Matches a topic pattern, a colon, and a dotted field path without wildcards, brackets or "$.".

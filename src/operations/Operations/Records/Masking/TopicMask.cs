@@ -44,7 +44,8 @@ internal sealed class TopicMask(PartMask key, PartMask value, List<FieldRule> he
                 RegisteredSchema? newest = null;
                 if (rules.Tags.Count > 0)
                 {
-                    newest = await RecordWriter.FindSchemaAsync(registry, topic, part == "key", cancellation)
+                    var origin = MaskRules.FindOrigin(topic);
+                    newest = await RecordWriter.FindSchemaAsync(registry, origin, part == "key", cancellation)
                         .ConfigureAwait(false);
                 }
 
