@@ -63,6 +63,11 @@ public sealed partial class ReplicaActor
     {
         public const int DefaultTimeoutMs = 30_000;
         public const int AnyEpoch = -1;
+
+        /// <summary>
+        /// The timeout for an append that Kafka acknowledges at once. Clients may send any value with it, even 0.
+        /// </summary>
+        public static int ExtendTimeout(int timeoutMs) => Math.Max(timeoutMs, 30_000);
         public const long AnyTransaction = Storage.Log.AnyTransaction;
 
         /// <summary>

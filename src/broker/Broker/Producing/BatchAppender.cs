@@ -251,7 +251,8 @@ internal sealed class BatchAppender(
         var storedBytes = validation.Replacement?.Memory ?? bytes;
         // Several clients default to acks=1. What only the leader has is lost when it is replaced, so they wait too.
         var acks = request.Acks == 0 ? request.Acks : (short)-1;
-        var command = new ReplicaActor.Append(storedBytes, acks, completion, request.TimeoutMs, Entry: transactionEntry)
+        var timeoutMs = request.Acks == 1 ? ReplicaActor.Append.ExtendTimeout(request.TimeoutMs) : request.TimeoutMs;
+        var command = new ReplicaActor.Append(storedBytes, acks, completion, timeoutMs, Entry: transactionEntry)
         {
             AtOffset = batch.KeepsOffsets ? header.BaseOffset : null,
         };

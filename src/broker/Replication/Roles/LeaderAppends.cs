@@ -358,7 +358,8 @@ internal sealed class LeaderAppends(
         else
         {
             append.Reply.ReleaseBatch();
-            acks.Uncommitted.Add(result.LastOffset + 1, outcome, append.Reply, host.NowMs + append.TimeoutMs);
+            var timeoutMs = role.Leader!.Isr.Length > 1 ? append.TimeoutMs : Append.ExtendTimeout(append.TimeoutMs);
+            acks.Uncommitted.Add(result.LastOffset + 1, outcome, append.Reply, host.NowMs + timeoutMs);
         }
     }
 }
