@@ -84,7 +84,7 @@ public sealed class ReaderTests(WorkloadNode node) : IClassFixture<WorkloadNode>
                 {
                     ResourceType = GroupResource,
                     ResourceName = group,
-                    Configs = [new() { Name = "share.auto.offset.reset", Value = "earliest" }],
+                    Configs = [new() { Name = "share.isolation.level", Value = "read_uncommitted" }],
                 },
             ],
         });
