@@ -101,7 +101,11 @@ public sealed class LossDecisionTests
         var image = CreateCluster(6, 6).Apply(
             new PartitionChangeRecord
             {
-                TopicId = Images.Orders, PartitionId = 0, Leader = -1, Isr = [], LastKnownElr = [1],
+                TopicId = Images.Orders,
+                PartitionId = 0,
+                Leader = -1,
+                Isr = [],
+                LastKnownElr = [1],
             });
         IMessage[] election =
         [
