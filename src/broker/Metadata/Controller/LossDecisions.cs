@@ -75,7 +75,7 @@ internal static class LossDecisions
 
         // The last known leader also recovers, but it compares the logs, and reports what it lacks.
         var recoveryState = change.LeaderRecoveryState < 0 ? previous.LeaderRecoveryState : change.LeaderRecoveryState;
-        if (recoveryState == 0 || previous.Holders.Contains(leader))
+        if (recoveryState == 0 || previous.Holders.Contains(leader) || previous.LastKnownElr.Contains(leader))
         {
             return null;
         }
