@@ -6,7 +6,9 @@ namespace Milena.Broker.Tests.BrokerSimulation;
 [Trait("Set", "Full")]
 public sealed class BrokerSimulationTests
 {
-    private static readonly TimeSpan NightlyTimeout = TimeSpan.FromMinutes(30);
+    /// <summary>The simulation has one thread, which gets a small share of a machine that runs other tests.</summary>
+    private static readonly TimeSpan UsualTimeout = TimeSpan.FromMinutes(8);
+    private static readonly TimeSpan NightlyTimeout = TimeSpan.FromMinutes(45);
 
     [Fact]
     public async Task No_seed_breaks_a_guarantee_and_a_seed_replays_in_another_process()
@@ -81,5 +83,5 @@ public sealed class BrokerSimulationTests
 
     private static Task<ProgramResult> RunSimulatorAsync(params string[] arguments) => ExternalProgram.RunAsync(
         new("dotnet", [SimulatorProgram.AssemblyPath, .. arguments]),
-        timeout: TestProfile.IsNightly ? NightlyTimeout : null);
+        timeout: TestProfile.IsNightly ? NightlyTimeout : UsualTimeout);
 }

@@ -149,6 +149,7 @@ public sealed class FollowerRetentionTests
     private static async Task<TestCluster> StartWithEmptyFollowerAsync()
     {
         var cluster = TestCluster.Start(keepsEligibleLeaders: true);
+        await ExpireByTimestampAsync(cluster);
         await cluster.WaitUntilInSyncAsync(Orders);
         await cluster.StopAsync(3);
         await cluster.AppendAsync(Orders, Batches.Plain());
@@ -163,9 +164,18 @@ public sealed class FollowerRetentionTests
     private static async Task<TestCluster> StartWithOldRecordAsync()
     {
         var cluster = TestCluster.Start();
+        await ExpireByTimestampAsync(cluster);
         await cluster.AppendAsync(Orders, Batches.Plain());
         await cluster.WaitUntilInSyncAsync(Orders);
         return cluster;
+    }
+
+    private static Task ExpireByTimestampAsync(TestCluster cluster)
+    {
+        cluster.Controller.Configure(Orders.Topic, "milena.retention.by.timestamp", "true");
+        return cluster.WhenAsync(
+            "all replicas have the setting",
+            () => cluster.Nodes.Values.All(node => node.Find(Orders)?.Log.Settings.RetentionByTimestamp == true));
     }
 
     private static async Task ExpireAsync(TestCluster cluster, int broker)
