@@ -85,6 +85,9 @@ internal sealed class LogFlusher(
         }
     }
 
+    /// <summary>The disk has failed under that entry, so no later sync may count for these records.</summary>
+    public void OnJournalFailed(Exception error) => folder.Fail(error);
+
     /// <summary>Makes the journal's entries for this log needless, and cancels them. Blocks on the disk.</summary>
     public void LeaveJournal()
     {

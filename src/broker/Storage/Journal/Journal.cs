@@ -70,6 +70,11 @@ public sealed class Journal : IDisposable
             }
             catch (Exception error) when (error.IsDiskErrorOrShortage())
             {
+                if (!error.IsShortage())
+                {
+                    _copied.ForEach(copied => copied.Flusher.OnJournalFailed(error));
+                }
+
                 throw Fail(error);
             }
             finally

@@ -79,7 +79,8 @@ public sealed class JournalTests : IDiskErrorSink, IDisposable
         _disk.Fault = null;
         _directory.Journal.Commit([log]);
 
-        Assert.Single(_failures);
+        Assert.NotEmpty(_failures);
+        Assert.True(log.HasDiskFailed);
         Assert.True(log.MustFlush);
     }
 
