@@ -167,7 +167,8 @@ internal sealed partial class LogLoader
             NoteLaterBatches(logEndOffset, _report.CutReason ?? "a gap between segments");
         }
 
-        if (mayBeCommitted)
+        // Above the checkpoints, a file without an intact batch is what a power cut leaves of unsynced writes.
+        if (mayBeCommitted && logEndOffset < Math.Max(recovery.HighWatermark, recovery.RecoveryPoint))
         {
             _expectedEndOffset = recovery.HighWatermark;
             DeleteSegmentsAfter(index, keptSegments: [.. laterSegments]);

@@ -188,7 +188,7 @@ public sealed partial class DamageRepairTests
     [Fact]
     public async Task A_shortage_during_the_copy_of_cut_batches_leaves_no_file_and_does_not_fail_recovery()
     {
-        await using var cluster = Start(NoScrubbing);
+        await using var cluster = Start(NoScrubbing, settings: ("milena.acceptable.loss.ms", "60000"));
         await CrashWithBadBatchAsync(cluster, badBatch: 28);
         var disk = cluster.DiskOf(1);
         FailSyncsOfDamagedFiles(disk);
