@@ -183,11 +183,11 @@ public sealed class PowerCutTests
 
         var log = cluster.Nodes[1].Find(ShareStates)!.Log;
         Assert.Equal(2, log.LogEndOffset);
-        Assert.Equal(2, log.RecoveryPoint);
+        Assert.Equal(2, log.FlushedOffset);
 
         initialize.Topics[0].Partitions = [new() { StateEpoch = 1, StartOffset = 3 }];
         await shares.RequestAsync<InitializeShareGroupStateResponse>(initialize, version: 0);
-        Assert.InRange(log.RecoveryPoint, 3, log.LogEndOffset);
+        Assert.InRange(log.FlushedOffset, 3, log.LogEndOffset);
     }
 
     private static Coordinator StartShareCoordinator(TestNode node) => new(
