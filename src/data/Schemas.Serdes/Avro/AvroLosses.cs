@@ -176,7 +176,7 @@ internal sealed class AvroLosses<T>
         var arguments = new object?[parameters.Length];
         foreach (var parameter in parameters)
         {
-            var property = _record.Members.First(member => member.Parameter == parameter).Property;
+            var property = _record.Members.First(member => member.Parameter?.Position == parameter.Position).Property;
             arguments[parameter.Position] = property.GetValue(value);
         }
 

@@ -195,7 +195,8 @@ internal sealed class AvroReaderCompiler
         }
 
         var arguments = record.Constructor.GetParameters()
-            .Select(parameter => variables[record.Members.First(member => member.Parameter == parameter)])
+            .Select(parameter => record.Members.First(member => member.Parameter?.Position == parameter.Position))
+            .Select(member => variables[member])
             .ToList();
         return Expression.New(record.Constructor, arguments);
     }
