@@ -199,7 +199,9 @@ public sealed class Journal : IDisposable
             return;
         }
 
-        (_current, _previous) = (_previous, _current);
+        var full = _current;
+        _current = _previous;
+        _previous = full;
         _needsWriteBack = true;
     }
 
