@@ -28,6 +28,7 @@ public sealed class LeaderEpochs
     private volatile bool _unsynced;
     private bool _isWriteDeferred;
     private bool _closed;
+    private long _writeCount;
 
     private LeaderEpochs(IDisk disk, string folder)
     {
@@ -153,6 +154,7 @@ public sealed class LeaderEpochs
                 TextCheckpoint.Write(_disk, _path, FormatLines(), sync, syncFolder: false);
             }
 
+            _writeCount++;
             _unsynced = !sync;
             _isWriteDeferred = false;
         }
@@ -180,6 +182,32 @@ public sealed class LeaderEpochs
         if (_unsynced)
         {
             Write(sync: true);
+        }
+    }
+
+    /// <summary>Makes the file current, for a sync of the whole volume.</summary>
+    /// <returns>The argument for <see cref="OnVolumeSynced"/>.</returns>
+    internal long WriteForVolumeSync()
+    {
+        lock (_writeLock)
+        {
+            if (_unsynced)
+            {
+                Write(sync: false, inPlace: true);
+            }
+
+            return _writeCount;
+        }
+    }
+
+    internal void OnVolumeSynced(long writeCount)
+    {
+        lock (_writeLock)
+        {
+            if (writeCount == _writeCount)
+            {
+                _unsynced = false;
+            }
         }
     }
 

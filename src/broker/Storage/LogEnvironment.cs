@@ -51,6 +51,9 @@ public sealed record LogEnvironment(IDisk Disk, TimeProvider Clock, Random Rando
     /// <summary>The sizes between which a file of the <see cref="Journal"/> counts as full.</summary>
     public (long Min, long Max) JournalFileBytes { get; init; } = (4 << 20, 64 << 20);
 
+    /// <summary>From this many logs on, a sync of their whole volume is worth its wait for other programs' files.</summary>
+    public int MinLogsForVolumeFlush { get; init; } = LogDirectory.MinLogsForVolumeSync;
+
     internal long NowMs => Clock.GetUtcNow().ToUnixTimeMilliseconds();
 
     internal TimeSpan MonotonicNow => Clock.GetElapsedTime(0);

@@ -26,6 +26,18 @@ internal sealed class LogFlusher(
     /// </summary>
     private Segment? _flushedSegment;
 
+    /// <summary>What waits for <see cref="OnVolumeSynced"/>. Any other full flush takes its place.</summary>
+    private VolumeFlush? _volumeFlush;
+
+    /// <summary>
+    /// Whether the log has new files, which may become durable in any order. Sealed segments and truncations may not:
+    /// they must be durable before the summary that describes them.
+    /// </summary>
+    public bool WantsVolumeFlush =>
+        HasNewFiles(segments.Active)
+        && offsets.RecoveryPoint >= segments.Active.BaseOffset
+        && segments.Truncations == _syncedTruncations;
+
     public bool CanUseJournal =>
         FindJournaledSegment() is { } journaled
         && journaled.Segment.Size - journaled.DurablePosition <= JournalEntry.MaxBatchBytes;
@@ -44,6 +56,45 @@ internal sealed class LogFlusher(
         lock (_flushLock)
         {
             return folder.Guard(() => SyncRecords(joinsJournal));
+        }
+    }
+
+    /// <summary>Writes what a full flush would, without its syncs. A failure leaves it to the log's own flush.</summary>
+    public void PrepareVolumeFlush()
+    {
+        lock (_flushLock)
+        {
+            _volumeFlush = null;
+            try
+            {
+                _volumeFlush = folder.IsUsable ? WriteAllFiles() : null;
+            }
+            catch (Exception error) when (error.IsDiskErrorOrShortage() || folder.IsClosed)
+            {
+                folder.Fail(error);
+            }
+        }
+    }
+
+    /// <summary>All that <see cref="PrepareVolumeFlush"/> has written is durable.</summary>
+    public void OnVolumeSynced()
+    {
+        lock (_flushLock)
+        {
+            if (_volumeFlush is { } prepared && folder.IsUsable)
+            {
+                folder.IsNew = false;
+                epochs.OnVolumeSynced(prepared.EpochWrites);
+                if (prepared.Joined is { } joined && joined == _journal.Current)
+                {
+                    joined.IsOpen = true;
+                }
+
+                EndFullFlush(prepared.Flush);
+                policy.OnFlushedUntil(prepared.Flush.StartedMs);
+            }
+
+            _volumeFlush = null;
         }
     }
 
@@ -190,6 +241,8 @@ internal sealed class LogFlusher(
         return epochs.IsSynced && !_isFullFlushUnfinished && folder.IsUsable ? journaled : null;
     }
 
+    private bool HasNewFiles(Segment active) => active != _flushedSegment || !epochs.IsSynced || _isFullFlushUnfinished;
+
     private bool IsOutdated(JournaledSegment journaled) =>
         journaled.Segment != segments.Active || journaled.Truncations != segments.Truncations;
 
@@ -202,8 +255,7 @@ internal sealed class LogFlusher(
         var size = segments.Active.Size;
         var targetOffset = offsets.End;
         var active = segments.Active;
-        var hasNewFiles = active != _flushedSegment || !epochs.IsSynced || _isFullFlushUnfinished;
-        if (hasNewFiles || truncations != _syncedTruncations)
+        if (HasNewFiles(active) || truncations != _syncedTruncations)
         {
             return SyncAllFiles(long.MaxValue, joinsJournal);
         }
@@ -235,11 +287,8 @@ internal sealed class LogFlusher(
     /// <returns>False when there was nothing to flush.</returns>
     private bool SyncAllFiles(long upToOffset, bool joinsJournal = false)
     {
-        var startedMs = folder.Environment.MonotonicMs;
-        var truncations = segments.Truncations;
-        var active = segments.Active;
-        var size = active.Size;
-        var targetOffset = Math.Min(upToOffset, offsets.End);
+        _volumeFlush = null;
+        var flush = BeginFullFlush(upToOffset);
         if (_journal.Current is { } journaled && IsOutdated(journaled))
         {
             _journal.Leave();
@@ -247,48 +296,96 @@ internal sealed class LogFlusher(
 
         var fromOffset = offsets.RecoveryPoint;
         // A truncation must be synced too, even though it leaves no records above the recovery point.
-        if (targetOffset <= fromOffset && truncations == _syncedTruncations)
+        if (flush.TargetOffset <= fromOffset && flush.Truncations == _syncedTruncations)
         {
             return false;
         }
 
         _isFullFlushUnfinished = true;
-        SyncSegments(fromOffset, targetOffset);
+        SyncSegments(fromOffset, flush.TargetOffset);
         folder.SyncIfNew();
         epochs.Sync();
-        if (active != _flushedSegment || truncations != _syncedTruncations)
-        {
-            completeness.WriteSummary();
-        }
-
-        var hasSyncedFolder = joinsJournal && _journal.Join(active, size, truncations);
+        WriteSummaryIfOutdated(flush);
+        var hasSyncedFolder = joinsJournal && _journal.Join(flush.Active, flush.ActiveSize, flush.Truncations);
         if (!hasSyncedFolder)
         {
             folder.Disk.SyncFolder(folder.FullPath);
         }
 
-        _isFullFlushUnfinished = false;
-        if (targetOffset >= active.BaseOffset)
+        EndFullFlush(flush);
+        if (flush.TargetOffset < upToOffset)
         {
-            _flushedSegment = active;
-        }
-
-        _syncedTruncations = truncations;
-        lock (_progressLock)
-        {
-            // After a concurrent truncation, the synced records may have been replaced.
-            if (truncations == segments.Truncations)
-            {
-                RaiseOffsets(flushed: targetOffset, recoveryPoint: targetOffset);
-            }
-        }
-
-        if (targetOffset < upToOffset)
-        {
-            policy.OnFlushedUntil(startedMs);
+            policy.OnFlushedUntil(flush.StartedMs);
         }
 
         return true;
+    }
+
+    /// <returns>Null if the log has nothing to flush, or must sync its own files.</returns>
+    private VolumeFlush? WriteAllFiles()
+    {
+        var flush = BeginFullFlush(long.MaxValue);
+        var hasOutdatedMarker = _journal.Current is { } journaled && IsOutdated(journaled);
+        if (!WantsVolumeFlush || hasOutdatedMarker || flush.TargetOffset <= offsets.RecoveryPoint)
+        {
+            return null;
+        }
+
+        if (!flush.Active.TryAcquire())
+        {
+            return null;
+        }
+
+        try
+        {
+            _isFullFlushUnfinished = true;
+            flush.Active.PersistIndexes(sync: false);
+        }
+        finally
+        {
+            segments.Release(flush.Active);
+        }
+
+        var epochWrites = epochs.WriteForVolumeSync();
+        WriteSummaryIfOutdated(flush);
+        var joined = _journal.CreateMarker(flush.Active, flush.ActiveSize, flush.Truncations, syncsFolder: false);
+        return new VolumeFlush(flush, epochWrites, joined);
+    }
+
+    private FullFlush BeginFullFlush(long upToOffset)
+    {
+        var startedMs = folder.Environment.MonotonicMs;
+        var truncations = segments.Truncations;
+        var active = segments.Active;
+        var size = active.Size;
+        return new FullFlush(startedMs, truncations, active, size, Math.Min(upToOffset, offsets.End));
+    }
+
+    private void WriteSummaryIfOutdated(in FullFlush flush)
+    {
+        if (flush.Active != _flushedSegment || flush.Truncations != _syncedTruncations)
+        {
+            completeness.WriteSummary();
+        }
+    }
+
+    private void EndFullFlush(in FullFlush flush)
+    {
+        _isFullFlushUnfinished = false;
+        if (flush.TargetOffset >= flush.Active.BaseOffset)
+        {
+            _flushedSegment = flush.Active;
+        }
+
+        _syncedTruncations = flush.Truncations;
+        lock (_progressLock)
+        {
+            // After a concurrent truncation, the synced records may have been replaced.
+            if (flush.Truncations == segments.Truncations)
+            {
+                RaiseOffsets(flushed: flush.TargetOffset, recoveryPoint: flush.TargetOffset);
+            }
+        }
     }
 
     private void RecordSyncedRecords(Segment segment, int endPosition, long endOffset, int truncations)
@@ -361,4 +458,10 @@ internal sealed class LogFlusher(
             // Retention has deleted the snapshot meanwhile, together with its segment.
         }
     }
+
+    /// <summary>The log as a flush of all its files has found it.</summary>
+    private readonly record struct FullFlush(
+        long StartedMs, int Truncations, Segment Active, int ActiveSize, long TargetOffset);
+
+    private sealed record VolumeFlush(FullFlush Flush, long EpochWrites, JournaledSegment? Joined);
 }

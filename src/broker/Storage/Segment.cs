@@ -412,9 +412,15 @@ internal sealed class Segment
             File.Sync();
         }
 
-        Offsets.File.Persist(sync: true);
-        Times.File.Persist(sync: true);
-        Transactions.File.Persist(sync: true);
+        PersistIndexes(sync: true);
+    }
+
+    /// <inheritdoc cref="IndexFile.Persist(bool)"/>
+    public void PersistIndexes(bool sync)
+    {
+        Offsets.File.Persist(sync);
+        Times.File.Persist(sync);
+        Transactions.File.Persist(sync);
     }
 
     /// <inheritdoc cref="IndexFile.WriteRebuilt"/>

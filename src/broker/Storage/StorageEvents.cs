@@ -80,6 +80,9 @@ internal static partial class StorageEvents
     [LoggerMessage(18, LogLevel.Debug, "{TopicPartition}: the log cannot use the journal now: {Reason}")]
     public static partial void JournalNotJoined(ILogger logger, TopicPartition topicPartition, string reason);
 
+    [LoggerMessage(30, LogLevel.Warning, "{Directory}: the logs are synced one by one, which is slower: {Reason}")]
+    public static partial void VolumeNotFlushed(ILogger logger, string directory, string reason);
+
     [LoggerMessage(
         19,
         LogLevel.Warning,

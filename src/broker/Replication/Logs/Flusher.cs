@@ -20,12 +20,14 @@ internal sealed class Flusher : IDisposable
     private readonly FlushQueue _segmentFlushes;
     private readonly FlushQueue _fullFlushes;
     private readonly JournalQueue _journalCommits;
+    private readonly VolumeFlushes _volumeFlushes;
     private readonly ConcurrentDictionary<Log, bool> _scheduledLogs = new();
 
     public Flusher(LogDirectory directory, IThreadFactory threads, ShortageWarnings shortages)
     {
         _time = directory.Clock;
         _syncTimer = new SyncTimer(_time);
+        _volumeFlushes = new VolumeFlushes(directory);
         _segmentFlushes = new(threads.CreatePool("milena.sync", MaxConcurrentSyncs), FlushSegment, _time, shortages);
         _fullFlushes = new(threads.CreatePool("milena.flush", maxThreads: 1), log => log.Flush(), _time, shortages);
         _journalCommits = new JournalQueue(directory.Journal, threads, _segmentFlushes, _syncTimer, shortages);
@@ -43,6 +45,7 @@ internal sealed class Flusher : IDisposable
         }
         else
         {
+            _volumeFlushes.OnQueued(log);
             _segmentFlushes.Enqueue(log, onEnded);
         }
     }
@@ -100,7 +103,11 @@ internal sealed class Flusher : IDisposable
         };
     }
 
-    private void FlushSegment(Log log) => _syncTimer.Measure(log, Journal.FlushSegment);
+    private void FlushSegment(Log log)
+    {
+        _volumeFlushes.FlushIfManyAreQueued(log);
+        _syncTimer.Measure(log, Journal.FlushSegment);
+    }
 
     private async Task FlushLaterAsync(Log log, TimeSpan delay)
     {

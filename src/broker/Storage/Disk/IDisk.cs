@@ -89,10 +89,19 @@ public interface IDiskVolume : IDisposable
 /// <summary>An open file. Positional reads may run concurrently with one writer.</summary>
 public interface IDiskFile : IDisposable
 {
+    /// <summary>The unit that a disk writes whole or not at all.</summary>
+    const int SectorBytes = 512;
+
     /// <returns>Bytes read; fewer than requested only at the end of the file.</returns>
     int Read(long position, Span<byte> destination);
 
     void Write(long position, ReadOnlySpan<byte> bytes);
+
+    /// <summary>
+    /// Writes whole sectors of <see cref="SectorBytes"/>, past the page cache where the system can. The file must have
+    /// one user, which from then on neither reads it nor calls <see cref="Write"/>.
+    /// </summary>
+    void WriteSectors(long position, ReadOnlySpan<byte> sectors) => Write(position, sectors);
 
     void SetLength(long length);
 
@@ -171,8 +180,7 @@ public static class DiskExtensions
     /// </summary>
     internal static void Overwrite(this IDisk disk, string path, ReadOnlySpan<byte> bytes)
     {
-        const int SectorBytes = 512;
-        if (bytes.Length > SectorBytes || disk.FileLength(path) > bytes.Length)
+        if (bytes.Length > IDiskFile.SectorBytes || disk.FileLength(path) > bytes.Length)
         {
             disk.Replace(path, bytes, sync: false);
             return;

@@ -165,7 +165,8 @@ public sealed class PhysicalDisk : IDisk
             FileOpenMode.Existing => LibC.ReadWrite,
             _ => LibC.ReadWrite | LibC.Create,
         };
-        var descriptor = LibC.Open(path, access | LibC.CloseOnExec, LibC.ReadWriteForAll);
+        // Otherwise each read that follows an append updates the file's access time. Only its owner may ask for this.
+        var descriptor = LibC.Open(path, access | LibC.CloseOnExec | LibC.NoAccessTime, LibC.ReadWriteForAll);
         return descriptor < 0 ? null : new SafeFileHandle(descriptor, ownsHandle: true);
     }
 
@@ -213,6 +214,8 @@ public sealed class PhysicalDisk : IDisk
     private sealed class PhysicalFile(SafeFileHandle handle) : IDiskFile
     {
         private int _cacheLosses;
+        private DirectWriter? _directWriter;
+        private bool _hasTriedDirectWrites;
 
         public int Read(long position, Span<byte> destination)
         {
@@ -231,6 +234,21 @@ public sealed class PhysicalDisk : IDisk
         }
 
         public void Write(long position, ReadOnlySpan<byte> bytes) => RandomAccess.Write(handle, bytes, position);
+
+        public void WriteSectors(long position, ReadOnlySpan<byte> sectors)
+        {
+            if (!_hasTriedDirectWrites)
+            {
+                _hasTriedDirectWrites = true;
+                _directWriter = DirectWriter.TryStart(handle);
+            }
+
+            if (_directWriter?.TryWrite(position, sectors) is not true)
+            {
+                _directWriter = null;
+                Write(position, sectors);
+            }
+        }
 
         public void SetLength(long length) => RandomAccess.SetLength(handle, length);
 
@@ -318,6 +336,7 @@ internal static partial class LibC
     public const int ReadOnly = 0;
     public const int ReadWrite = 2;
     public const int Create = 0x40;
+    public const int NoAccessTime = 0x4_0000;
     public const int CloseOnExec = 0x8_0000;
 
     /// <summary>The mode that .NET gives new files. The umask narrows it.</summary>

@@ -180,7 +180,7 @@ public sealed class Journal : IDisposable
             return;
         }
 
-        _current.Commit(entries.Span);
+        _current.Commit(entries);
         foreach (var (flusher, bytes) in _copied)
         {
             _current.Markers.Add(bytes.Segment.Marker);

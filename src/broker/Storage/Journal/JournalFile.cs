@@ -1,3 +1,5 @@
+using Milena.Model;
+
 namespace Milena.Storage;
 
 /// <summary>One of the journal's two files. It is filled from its beginning again and again. Not thread-safe.</summary>
@@ -20,12 +22,15 @@ internal sealed class JournalFile(IDisk disk, string path) : IDisposable
     /// <summary>The segments that these bytes belong to.</summary>
     public HashSet<JournalMarker> Markers { get; } = [];
 
-    /// <summary>Writes entries, and syncs them. After an error, the next call overwrites them.</summary>
-    public void Commit(ReadOnlySpan<byte> entries)
+    /// <summary>
+    /// Fills the entries' last sector with zeros, writes them, and syncs. After an error, the next call overwrites them.
+    /// </summary>
+    public void Commit(PooledBytes entries)
     {
         var file = _file ?? Open();
+        entries.Append(Zeros.Value.AsSpan(0, (int)(RoundUpToSector(entries.Length) - entries.Length)));
         var end = Position + entries.Length;
-        file.Write(Position, entries);
+        file.WriteSectors(Position, entries.Span);
         if (end > _length)
         {
             _length = end;
@@ -52,13 +57,16 @@ internal sealed class JournalFile(IDisk disk, string path) : IDisposable
         _file = null;
     }
 
+    private static long RoundUpToSector(long bytes) =>
+        (bytes + IDiskFile.SectorBytes - 1) / IDiskFile.SectorBytes * IDiskFile.SectorBytes;
+
     private IDiskFile Open()
     {
         var file = disk.Open(path, FileOpenMode.ReadWrite);
         try
         {
             disk.SyncFolder(Path.GetDirectoryName(path)!);
-            _length = disk.FileLength(path);
+            _length = RoundUpToSector(disk.FileLength(path));
         }
         catch
         {
@@ -77,7 +85,7 @@ internal sealed class JournalFile(IDisk disk, string path) : IDisposable
     private void AppendZeros(IDiskFile file)
     {
         var count = (int)Math.Clamp(_length, MinZeroBytes, MaxZeroBytes);
-        file.Write(_length, Zeros.Value.AsSpan(0, count));
+        file.WriteSectors(_length, Zeros.Value.AsSpan(0, count));
         _length += count;
     }
 }

@@ -14,9 +14,18 @@ internal sealed class JournalMembership(LogFolder folder, LogSegments segments)
     /// <returns>True if it has created a marker, and so has synced the folder.</returns>
     public bool Join(Segment active, int syncedBytes, int truncations)
     {
+        var joined = CreateMarker(active, syncedBytes, truncations, syncsFolder: true);
+        joined?.IsOpen = true;
+        return joined is not null;
+    }
+
+    /// <summary>The first half of <see cref="Join"/>. The caller opens the result once the folder is synced.</summary>
+    /// <returns>Null if the log has joined already, and during a shortage.</returns>
+    public JournaledSegment? CreateMarker(Segment active, int syncedBytes, int truncations, bool syncsFolder)
+    {
         if (_current is { IsOpen: true })
         {
-            return false;
+            return null;
         }
 
         try
@@ -25,15 +34,14 @@ internal sealed class JournalMembership(LogFolder folder, LogSegments segments)
             var marker = new JournalMarker(folder.FullPath, active.BaseOffset, folder.Environment.NextRandomInt64());
             var joined = new JournaledSegment(active, marker, syncedBytes, truncations);
             _current = joined;
-            ChangeFolder(() => folder.Disk.Open(marker.Path, FileOpenMode.ReadWrite).Dispose());
-            joined.IsOpen = true;
-            return true;
+            ChangeFolder(() => folder.Disk.Open(marker.Path, FileOpenMode.ReadWrite).Dispose(), syncsFolder);
+            return joined;
         }
         catch (Exception error) when (error.IsShortage())
         {
-            // The records are durable. The log goes on syncing its own file, and tries again each time.
+            // The log goes on syncing its own file, and tries again each time.
             StorageEvents.JournalNotJoined(folder.Environment.Logger, folder.TopicPartition, error.Message);
-            return false;
+            return null;
         }
     }
 
@@ -74,7 +82,7 @@ internal sealed class JournalMembership(LogFolder folder, LogSegments segments)
         }
     }
 
-    private void ChangeFolder(Action change)
+    private void ChangeFolder(Action change, bool syncsFolder = true)
     {
         lock (folder.CloseLock)
         {
@@ -82,6 +90,9 @@ internal sealed class JournalMembership(LogFolder folder, LogSegments segments)
             change();
         }
 
-        folder.Disk.SyncFolder(folder.FullPath);
+        if (syncsFolder)
+        {
+            folder.Disk.SyncFolder(folder.FullPath);
+        }
     }
 }

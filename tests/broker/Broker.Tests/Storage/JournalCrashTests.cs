@@ -44,6 +44,8 @@ public sealed class JournalCrashTests
         private readonly ExpectedLog[] _expected;
         private LogDirectory _directory;
         private int _journaledFlushes;
+        private List<Log>? _preparedLogs;
+        private bool _isVolumeSynced;
 
         public Run(int seed)
         {
@@ -83,9 +85,16 @@ public sealed class JournalCrashTests
         {
             switch (_random.Next(100))
             {
-                case < 55:
+                case < 40:
                     Append(expected, log);
                     FlushRecords();
+                    break;
+                case < 52:
+                    ContinueVolumeFlush();
+                    break;
+                case < 55:
+                    expected.Epoch++;
+                    Append(expected, log);
                     break;
                 case < 70:
                     Append(expected, log);
@@ -149,6 +158,29 @@ public sealed class JournalCrashTests
                 Journal.FlushSegment(log);
                 Assert.False(log.MustFlush);
                 NoteFlushedOffset(log);
+            }
+        }
+
+        /// <summary>Takes one of its three steps, so that anything can happen between them.</summary>
+        private void ContinueVolumeFlush()
+        {
+            if (_preparedLogs is null)
+            {
+                _preparedLogs = [.. _directory.Logs.Values.OrderBy(log => log.TopicPartition.Partition)];
+                _preparedLogs.ForEach(log => log.Flusher.PrepareVolumeFlush());
+                _isVolumeSynced = false;
+            }
+            else if (!_isVolumeSynced)
+            {
+                using var volume = _disk.TryOpenVolume(DataPath)!;
+                volume.Sync();
+                _isVolumeSynced = true;
+            }
+            else
+            {
+                _preparedLogs.ForEach(log => log.Flusher.OnVolumeSynced());
+                _preparedLogs.FindAll(log => !log.IsClosed).ForEach(NoteFlushedOffset);
+                _preparedLogs = null;
             }
         }
 

@@ -32,6 +32,65 @@ public sealed class JournalTests : IDiskErrorSink, IDisposable
             logs, log => Assert.Equal(LogFixture.ReadAll(log), LogFixture.ReadAll(recovered.Logs[log.TopicPartition])));
     }
 
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public void One_sync_of_the_volume_flushes_logs_that_are_new_or_have_a_new_leader_epoch(bool areNew)
+    {
+        var logs = Enumerable.Range(0, 20).Select(index => areNew ? OpenLog(index) : OpenJournaledLog(index)).ToList();
+        logs.ForEach(log => log.Append(Batches.Plain(valueBytes: 200), leaderEpoch: 1));
+        Assert.All(logs, log => Assert.True(LogDirectory.WantsVolumeFlush(log)));
+        var synced = RecordSyncs();
+
+        _directory.FlushVolume(logs);
+
+        Assert.DoesNotContain(synced, name => name != "data");
+        Assert.All(logs, log => Assert.True(!log.MustFlush && Journal.Accepts(log)));
+        using var recovered = Load(_disk.CopyAfterCrash(new Random(1)));
+        Assert.All(logs, log => Assert.Equal(1, recovered.Logs[log.TopicPartition].LeaderEpochs.Latest));
+    }
+
+    [Fact]
+    public void After_a_failed_sync_of_the_volume_each_log_flushes_its_own_files()
+    {
+        var log = Append(OpenLog(0));
+        _disk.Fault = (_, path) =>
+        {
+            if (path == DataPath)
+            {
+                throw new IOException("Input/output error.");
+            }
+        };
+
+        _directory.FlushVolume([log]);
+        _disk.Fault = null;
+
+        Assert.True(log.MustFlush);
+        Assert.True(Journal.FlushSegment(log));
+        Assert.True(Journal.Accepts(log));
+        Assert.Empty(_failures);
+    }
+
+    [Theory]
+    [InlineData(0)]
+    [InlineData(100)]
+    public void Sectors_reach_a_real_file_also_where_a_direct_write_is_refused(int position)
+    {
+        var path = Path.GetTempFileName();
+        var sectors = new byte[1001 * IDiskFile.SectorBytes];
+        new Random(1).NextBytes(sectors);
+        using (var file = PhysicalDisk.Instance.Open(path, FileOpenMode.ReadWrite))
+        {
+            file.WriteSectors(position, sectors);
+            file.WriteSectors(position + sectors.Length, sectors.AsSpan(0, IDiskFile.SectorBytes));
+            file.Sync();
+        }
+
+        var stored = File.ReadAllBytes(path);
+        File.Delete(path);
+        Assert.Equal([.. new byte[position], .. sectors, .. sectors[..IDiskFile.SectorBytes]], stored);
+    }
+
     [Fact]
     public void A_large_batch_is_written_once()
     {
@@ -159,10 +218,12 @@ public sealed class JournalTests : IDiskErrorSink, IDisposable
 
     private Log OpenJournaledLog(int partition)
     {
-        var log = _directory.OpenLog(new TopicPartition("orders", partition), Settings);
+        var log = OpenLog(partition);
         Journal.FlushSegment(Append(log));
         return log;
     }
+
+    private Log OpenLog(int partition) => _directory.OpenLog(new TopicPartition("orders", partition), Settings);
 
     private List<string> RecordSyncs()
     {

@@ -49,7 +49,8 @@ internal sealed class SimulatedBroker
             RunInBackground = action => _ = _directories.RunInBackgroundAsync(action),
             Threads = Threads,
             // So small that the files are reused several times in a run.
-            JournalFileBytes = (Min: 8 << 10, Max: 16 << 10),
+            JournalFileBytes = (Min: 16 << 10, Max: 32 << 10),
+            MinLogsForVolumeFlush = 4,
         };
         _dataDirectory = node.OpenDataDirectory(environment);
         _directories.Add(_dataDirectory);
