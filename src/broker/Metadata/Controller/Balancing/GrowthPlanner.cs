@@ -27,10 +27,9 @@ internal sealed class GrowthPlanner
     /// </param>
     public IEnumerable<PartitionMove> PlanMoves(Func<Guid, int, int, bool> hasRoom)
     {
-        var replicasByBroker = _image.TopicsById.Values.SelectMany(topic => topic.Partitions)
-            .SelectMany(partition => partition.Replicas)
-            .CountBy(id => id)
-            .ToDictionary();
+        var partitions = _image.TopicsById.Values.SelectMany(topic => topic.Partitions).ToList();
+        var replicasByBroker = partitions.SelectMany(partition => partition.Replicas).CountBy(id => id).ToDictionary();
+        var leadersByBroker = partitions.CountBy(partition => partition.Replicas[0]).ToDictionary();
         foreach (var (topic, index, target) in _partitions.OrderBy(entry => !TopicNames.IsInternal(entry.Topic.Name)))
         {
             var current = topic.Partitions[index].Replicas;
@@ -39,9 +38,26 @@ internal sealed class GrowthPlanner
             if (candidates.Count > 0)
             {
                 var grown = AddReplicas(current, target, candidates, replicasByBroker);
-                yield return new PartitionMove(topic.Id, topic.Name, index, current, grown);
+                var ordered = SpreadLeadership(grown, added: grown[current.Length..], leadersByBroker);
+                yield return new PartitionMove(topic.Id, topic.Name, index, current, ordered);
             }
         }
+    }
+
+    /// <summary>Makes an added replica the preferred leader, if that evens out the brokers' leaderships.</summary>
+    private static ImmutableArray<int> SpreadLeadership(
+        ImmutableArray<int> replicas, ImmutableArray<int> added, Dictionary<int, int> leadersByBroker)
+    {
+        var preferred = replicas[0];
+        var candidate = added.MinBy(leadersByBroker.GetValueOrDefault);
+        if (leadersByBroker.GetValueOrDefault(candidate) + 1 >= leadersByBroker[preferred])
+        {
+            return replicas;
+        }
+
+        leadersByBroker[preferred]--;
+        leadersByBroker[candidate] = leadersByBroker.GetValueOrDefault(candidate) + 1;
+        return replicas.Remove(candidate).Insert(0, candidate);
     }
 
     private List<(TopicImage Topic, int Index, int Target)> FindGrowablePartitions(ControllerContext context)

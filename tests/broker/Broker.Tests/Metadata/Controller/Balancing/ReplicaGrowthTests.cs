@@ -109,7 +109,18 @@ public sealed class ReplicaGrowthTests
         CreateTopic(cluster, "orders", partitions: 2);
         cluster.Apply(CreateBroker(2, "a"), CreateBroker(3, "b"), CreateBroker(4, "c"), CreateBroker(5, "c"));
         cluster.RunUntilIdle();
-        Assert.Equal(["1,3,4", "1,3,5"], ListReplicas(cluster, "orders"));
+        Assert.Equal(["3,1,4", "1,3,5"], ListReplicas(cluster, "orders"));
+    }
+
+    [Fact]
+    public void The_new_brokers_become_the_preferred_leaders_of_their_share()
+    {
+        var cluster = CreateCluster(brokers: 1);
+        CreateTopic(cluster, "orders", partitions: 30);
+        cluster.Apply(CreateBroker(2), CreateBroker(3));
+        cluster.RunUntilIdle();
+        var leaderships = cluster.Image.AllPartitions().CountBy(entry => entry.Partition.Replicas[0]);
+        Assert.Equal([10, 10, 10], leaderships.Select(count => count.Value));
     }
 
     [Fact]
