@@ -46,9 +46,13 @@ public static class PartitionAssignment
         var usable = image.Brokers.Values.Where(broker => AcceptsReplicas(image, broker)).ToList();
         if (replicationFactor > usable.Count)
         {
+            var down = image.Brokers.Values.Where(broker => broker.Fenced).Select(broker => broker.Id).Order().ToList();
+            var advice = down.Count > 0
+                ? $"Start the broker(s) {string.Join(", ", down)}, which are down, or leave the factor unset."
+                : "Lower it, or add brokers.";
             return (ErrorCode.InvalidReplicationFactor,
-                $"The replication factor {replicationFactor} needs as many brokers, and only {usable.Count} broker(s) are registered with a log "
-                    + "directory that takes new replicas. Lower it, or add brokers.");
+                $"The replication factor {replicationFactor} needs as many brokers, and only {usable.Count} broker(s) "
+                    + $"are registered with a log directory that takes new replicas. {advice}");
         }
 
         assignment = ReplicaPlacer.Place(usable, partitions, replicationFactor, context.Random.Next(usable.Count));

@@ -125,7 +125,7 @@ public sealed class RealCluster : IDisposable
     /// <summary>The node that said last that it leads the metadata quorum, among those that run.</summary>
     public int Controller() => Ids.MaxBy(id => Node(id).IsRunning ? LastEpochLed(Node(id).Output) : -1);
 
-    /// <summary>Creates a topic, retrying while no controller is available.</summary>
+    /// <summary>Creates a topic, once a controller and enough brokers are available.</summary>
     /// <exception cref="InvalidOperationException">The cluster refused.</exception>
     public void CreateTopic(string name, int partitions) =>
         CreateTopic(new() { Name = name, NumPartitions = partitions, ReplicationFactor = Replicas });
@@ -167,10 +167,12 @@ public sealed class RealCluster : IDisposable
             () =>
             {
                 result = Client.RequestAny<CreateTopicsResponse>(ApiKey.CreateTopics, 7, request).Topics[0];
-                return !IsControllerUnavailable(result.ErrorCode);
+                // On a busy machine, a broker that has just started can be fenced for a moment.
+                var lacksBrokers = result.ErrorCode == ErrorCode.InvalidReplicationFactor;
+                return !lacksBrokers && !IsControllerUnavailable(result.ErrorCode);
             },
             Timeout,
-            () => $"the topic {name} is created; the last response: {result?.ErrorCode}");
+            () => $"the topic {name} is created; the last response: {result?.ErrorCode} {result?.ErrorMessage}");
         // The topic already exists if an earlier attempt succeeded but its response was lost.
         var error = result!.ErrorCode;
         if (error is not (ErrorCode.None or ErrorCode.TopicAlreadyExists))
