@@ -281,6 +281,14 @@ public sealed record DirectoryFacts(
 
 public sealed record TopicFacts(TopicDescription Topic, IReadOnlyDictionary<string, string> Settings)
 {
+    internal const string GrowthAdvice =
+        "They gain replicas by themselves while three brokers run; 'milena cluster brokers' shows which do.";
+
+    /// <summary>Whether the controller adds replicas once there are brokers for them.</summary>
+    internal bool IsGrowing =>
+        int.TryParse(Settings.GetValueOrDefault("milena.target.replication.factor"), out var target)
+        && target > Replicas;
+
     /// <summary>The replication factor.</summary>
     public int Replicas => Topic.Partitions.Select(partition => partition.Replicas.Count).DefaultIfEmpty().Max();
 

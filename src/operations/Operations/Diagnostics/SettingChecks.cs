@@ -14,8 +14,8 @@ internal sealed class SingleCopies : ICheck
             return [];
         }
 
-        var names = facts.Topics.Where(topic => topic.Replicas == 1).Select(topic => topic.Topic.Name).ToList();
-        if (names.Count == 0)
+        var topics = facts.Topics.Where(topic => topic.Replicas == 1).ToList();
+        if (topics.Count == 0)
         {
             return [];
         }
@@ -23,8 +23,8 @@ internal sealed class SingleCopies : ICheck
         return [new(
             Danger.Warning,
             $"These topics have one replica in a cluster of {facts.Brokers.Count} brokers, and lose their records with a disk: "
-                + $"{Checks.Names(names)}.",
-            FormatAdvice(facts))];
+                + $"{Checks.Names([.. topics.Select(topic => topic.Topic.Name)])}.",
+            topics.TrueForAll(topic => topic.IsGrowing) ? TopicFacts.GrowthAdvice : FormatAdvice(facts))];
     }
 
     private static string FormatAdvice(Facts facts)
@@ -46,20 +46,19 @@ internal sealed class NoBrokerToSpare : ICheck
 {
     public IEnumerable<Finding> Check(Facts facts)
     {
-        var names = facts.Topics.Where(topic => topic.Replicas > 1 && topic.MinInSync >= topic.Replicas)
-            .Select(topic => topic.Topic.Name)
-            .ToList();
-        if (names.Count == 0)
+        var topics = facts.Topics.Where(topic => topic.Replicas > 1 && topic.MinInSync >= topic.Replicas).ToList();
+        if (topics.Count == 0)
         {
             return [];
         }
 
+        const string ManualAdvice = "Give them three replicas: milena partition reassign TOPIC --replicas 3. "
+            + "If they have as many, set it one lower: milena config set topic TOPIC min.insync.replicas=NUMBER";
         return [new(
             Danger.Warning,
             "These topics refuse records as soon as one broker is away, because min.insync.replicas is as large as their number of replicas: "
-                + $"{Checks.Names(names)}.",
-            "Give them three replicas: milena partition reassign TOPIC --replicas 3. "
-                + "If they have as many, set it one lower: milena config set topic TOPIC min.insync.replicas=NUMBER")];
+                + $"{Checks.Names([.. topics.Select(topic => topic.Topic.Name)])}.",
+            topics.TrueForAll(topic => topic.IsGrowing) ? TopicFacts.GrowthAdvice : ManualAdvice)];
     }
 }
 
