@@ -26,7 +26,7 @@ internal sealed class ReplicaMetrics(ReplicaHost replicas, MetadataStore metadat
             .Add(ledPartitions.Count(partition => partition.IsrSize < partition.ReplicaCount));
         text.Gauge(
             "kafka_server_replicamanager_underminisrpartitioncount",
-            "Partitions led here that refuse records with acks=all, because too few replicas are in sync.")
+            "Partitions led here that refuse records, because too few replicas are in sync.")
             .Add(ledPartitions.Count(partition => partition.IsrSize < partition.MinIsr));
         text.Gauge(
             "kafka_server_replicamanager_atminisrpartitioncount",

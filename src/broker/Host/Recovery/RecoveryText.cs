@@ -76,7 +76,7 @@ internal static class RecoveryText
         yield return plan.ForgetsLostNodes
             ? "They are unregistered, and their partitions continue with fewer replicas."
             : "Start them with empty disks and their ids. "
-                + "Until then, partitions below min.insync.replicas take no acks=all.";
+                + "Until then, partitions below min.insync.replicas take no records.";
     }
 
     private static IEnumerable<string> ListIfAny(string title, List<TopicPartition> partitions) =>
