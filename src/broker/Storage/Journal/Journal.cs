@@ -12,7 +12,7 @@ namespace Milena.Storage;
 /// </remarks>
 public sealed class Journal : IDisposable
 {
-    internal const string FilePrefix = "journal-";
+    internal const string FilePrefix = JournalNames.FilePrefix;
 
     private const int MaxCommitBytes = 1 << 20;
 
@@ -129,8 +129,7 @@ public sealed class Journal : IDisposable
         }
     }
 
-    internal static string[] GetFilePaths(string directory) =>
-        [Path.Combine(directory, FilePrefix + "0"), Path.Combine(directory, FilePrefix + "1")];
+    internal static string[] GetFilePaths(string directory) => JournalNames.GetFilePaths(directory);
 
     /// <summary>Closes and deletes the files. Every log must have been closed without an error.</summary>
     internal void Delete()

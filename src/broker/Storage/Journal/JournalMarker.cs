@@ -1,4 +1,4 @@
-using System.Globalization;
+using Milena.Model;
 
 namespace Milena.Storage;
 
@@ -12,7 +12,7 @@ namespace Milena.Storage;
 /// </remarks>
 internal sealed class JournalMarker(string folder, long baseOffset, long key)
 {
-    public const string Suffix = ".journal";
+    public const string Suffix = JournalNames.MarkerSuffix;
 
     private volatile bool _isDeleted;
 
@@ -30,14 +30,11 @@ internal sealed class JournalMarker(string folder, long baseOffset, long key)
     /// <returns>Null if the file is no marker.</returns>
     public static JournalMarker? TryParse(string path)
     {
-        if (!path.EndsWith(Suffix, StringComparison.Ordinal)
-            || System.IO.Path.GetFileName(path).Split('.') is not [var offsetText, var keyText, _]
-            || !LogFiles.TryParse(offsetText, suffix: "", out var offset)
-            || !long.TryParse(keyText, NumberStyles.AllowHexSpecifier, CultureInfo.InvariantCulture, out var parsedKey))
+        if (JournalNames.ParseMarker(path) is not { } name)
         {
             return null;
         }
 
-        return new JournalMarker(System.IO.Path.GetDirectoryName(path)!, offset, parsedKey);
+        return new JournalMarker(System.IO.Path.GetDirectoryName(path)!, name.BaseOffset, name.Key);
     }
 }

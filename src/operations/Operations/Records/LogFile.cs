@@ -19,21 +19,34 @@ public sealed record LogBatch(long Position, RecordBatchHeader Header, string? P
 /// </summary>
 public static class LogFile
 {
-    /// <summary>Reads batches until the end of the file, or until the data is not a readable batch.</summary>
-    /// <exception cref="IOException">The file cannot be read.</exception>
+    /// <summary>Reads a segment's batches, with those that a power cut has left only in the broker's journal.</summary>
+    /// <exception cref="IOException">The file or its journal cannot be read.</exception>
     public static async IAsyncEnumerable<LogBatch> ReadAsync(
         string path, [EnumeratorCancellation] CancellationToken cancellation = default)
     {
-        // Share write access, because a running broker writes to its newest file.
-        await using var file =
-            new FileStream(path, FileMode.Open, FileAccess.Read, FileShare.ReadWrite | FileShare.Delete);
+        await using var file = new JournaledSegmentStream(path);
+        var end = 0L;
         await foreach (var batch in ReadAsync(file, () => file.Length, cancellation).ConfigureAwait(false))
         {
+            end += batch.Bytes.Length;
             yield return batch;
+        }
+
+        if (end < file.JournaledEnd)
+        {
+            yield return new LogBatch(end, default, $"The journal has later batches, up to byte {file.JournaledEnd}.");
+        }
+
+        if (file.LacksJournal)
+        {
+            throw new IOException(
+                "Its newest records may be only in the journal. Put journal-0 and journal-1 beside its folder, "
+                + "or delete the folder's *.journal file to go without them.");
         }
     }
 
-    /// <inheritdoc cref="ReadAsync(string, CancellationToken)"/>
+    /// <summary>Reads batches until the end of the file, or until the data is not a readable batch.</summary>
+    /// <exception cref="IOException">The file cannot be read.</exception>
     /// <param name="length">Returns the current length of the file, which may still be growing.</param>
     public static async IAsyncEnumerable<LogBatch> ReadAsync(
         Stream file, Func<long> length, [EnumeratorCancellation] CancellationToken cancellation)

@@ -1,12 +1,11 @@
 using System.Buffers.Binary;
-using Milena.Model;
 
-namespace Milena.Storage;
+namespace Milena.Model;
 
 /// <summary>A copy of whole batches from a segment's file, with the place where they belong.</summary>
 /// <remarks>
-/// Big-endian, at byte: 0 the text <c>MJ01</c>, 4 CRC-32C of byte 8 to the end, 8 key i64 (of a
-/// <see cref="JournalMarker"/>), 16 position in the segment i32, 20 length of the batches i32, 24 the batches.
+/// Big-endian, at byte: 0 the text <c>MJ01</c>, 4 CRC-32C of byte 8 to the end, 8 key i64 (of the
+/// segment's marker), 16 position in the segment i32, 20 length of the batches i32, 24 the batches.
 /// An entry can be checked without its neighbours, so a torn or damaged one never hides another.
 /// </remarks>
 internal readonly record struct JournalEntry(long Key, int Position, ReadOnlyMemory<byte> Batches)
