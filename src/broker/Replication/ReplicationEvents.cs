@@ -157,12 +157,6 @@ internal static partial class ReplicationEvents
     public static partial void MarkerLost(ILogger logger, TopicPartition partition, long offset, string reason);
 
     [LoggerMessage(
-        32,
-        LogLevel.Warning,
-        "{Partition}: the transaction at offset {Offset} has not lost its marker: the new leader has it")]
-    public static partial void MarkerFound(ILogger logger, TopicPartition partition, long offset);
-
-    [LoggerMessage(
         40,
         LogLevel.Warning,
         "Work on logs fails until a shortage ends (failures since the last such line: {Failures}). {Reason}")]

@@ -413,7 +413,7 @@ public sealed partial class Log : IDisposable
     /// Only the log's writer may call it.
     /// </summary>
     /// <returns>Null unless the log lacks such a marker.</returns>
-    public (long ProducerId, long FirstOffset, short NextEpoch)? FindTransactionWithLostMarker(ReadOnlySpan<byte> batch)
+    public (long ProducerId, long FirstOffset)? FindTransactionWithLostMarker(ReadOnlySpan<byte> batch)
     {
         var hasTransactionalRecords = RecordBatchHeader.TryRead(batch, out var header) == ErrorCode.None
             && header is { IsTransactional: true, IsControl: false };
@@ -423,7 +423,7 @@ public sealed partial class Log : IDisposable
         }
 
         var lacksMarker = producer.InTransaction && producer.Epoch < header.ProducerEpoch;
-        return lacksMarker ? (producer.ProducerId, producer.TransactionFirstOffset, header.ProducerEpoch) : null;
+        return lacksMarker ? (producer.ProducerId, producer.TransactionFirstOffset) : null;
     }
 
     /// <summary>

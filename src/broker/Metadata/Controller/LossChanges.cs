@@ -6,7 +6,7 @@ using Milena.Protocol;
 namespace Milena.Metadata.Controller;
 
 /// <summary>
-/// Collects the records that add and withdraw losses in one decision. A partition keeps at most
+/// Collects the records that add losses in one decision. A partition keeps at most
 /// <see cref="PartitionLoss.MaxPerPartition"/> losses.
 /// </summary>
 internal sealed class LossChanges(MetadataImage image)
@@ -48,15 +48,6 @@ internal sealed class LossChanges(MetadataImage image)
         var recorded = new RecordedLoss(_lastId, topicId, partition, loss);
         losses.Add(recorded);
         _records.Add(recorded.ToRecord());
-    }
-
-    public void Withdraw(Guid topicId, int partition, PartitionLoss found)
-    {
-        var loss = found.ClipReason();
-        if (GetLosses(topicId, partition).Find(other => other.Loss.IsSameAs(loss)) is { } recorded)
-        {
-            Remove(recorded);
-        }
     }
 
     private void Remove(RecordedLoss loss)

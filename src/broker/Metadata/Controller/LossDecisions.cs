@@ -17,15 +17,7 @@ internal static class LossDecisions
         var changes = new LossChanges(image);
         foreach (var report in request.Losses)
         {
-            var loss = ToLoss(request.BrokerId, report);
-            if (report.IsWithdrawn)
-            {
-                changes.Withdraw(report.TopicId, report.PartitionIndex, loss);
-            }
-            else
-            {
-                changes.Add(report.TopicId, report.PartitionIndex, loss);
-            }
+            changes.Add(report.TopicId, report.PartitionIndex, ToLoss(request.BrokerId, report));
         }
 
         return new Decision(changes.Records, new ReportLossesResponse());

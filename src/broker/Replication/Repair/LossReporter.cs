@@ -8,9 +8,6 @@ using Milena.Storage;
 
 namespace Milena.Replication;
 
-/// <param name="IsWithdrawn">Whether the loss has proved wrong. The controller may have recorded it already.</param>
-internal sealed record LossReport(PartitionLoss Loss, bool IsWithdrawn);
-
 /// <summary>Reports the losses that this broker finds to the controller, which records them in the metadata.</summary>
 /// <remarks>
 /// Thread-safe. Until the controller has responded, a report is kept in every working log directory, so it survives a
@@ -24,7 +21,7 @@ internal sealed class LossReporter(
     ChangeSignal changed,
     TimeProvider time,
     ILogger logger)
-    : ControllerBatches<ImmutableList<LossReport>>(() => metadata.BrokerEpoch, MaxBatch, MaxBackoff, time)
+    : ControllerBatches<ImmutableList<PartitionLoss>>(() => metadata.BrokerEpoch, MaxBatch, MaxBackoff, time)
 {
     private const int MaxBatch = 100;
     private const short FileVersion = 0;
@@ -36,14 +33,13 @@ internal sealed class LossReporter(
     /// <summary>Keeps the files in the order of the changes.</summary>
     private readonly Lock _filesLock = new();
 
-    private volatile ImmutableDictionary<ReplicaId, ImmutableList<LossReport>> _unrecorded = [];
+    private volatile ImmutableDictionary<ReplicaId, ImmutableList<PartitionLoss>> _unrecorded = [];
 
     /// <summary>The losses that the metadata may not have yet.</summary>
     public IEnumerable<(ReplicaId Id, PartitionLoss Loss)> Unrecorded =>
         from replica in _unrecorded
-        from report in replica.Value
-        where !report.IsWithdrawn
-        select (replica.Key, report.Loss);
+        from loss in replica.Value
+        select (replica.Key, loss);
 
     /// <summary>Sends the reports that an earlier process has left. Blocks on the disk.</summary>
     public void Load()
@@ -64,23 +60,18 @@ internal sealed class LossReporter(
 
     /// <summary>Blocks on the disk.</summary>
     /// <param name="endOffset">Exclusive; <see cref="PartitionLoss.UnknownOffset"/> if unknown.</param>
-    /// <returns>The loss, for <see cref="Withdraw"/>.</returns>
-    public PartitionLoss Report(ReplicaId id, LossKind kind, long firstOffset, long endOffset, string reason)
+    public void Report(ReplicaId id, LossKind kind, long firstOffset, long endOffset, string reason)
     {
         var nowMs = _time.GetUtcNow().ToUnixTimeMilliseconds();
         var loss = new PartitionLoss(kind, firstOffset, endOffset, metadata.BrokerId, nowMs, reason).ClipReason();
-        StoreAndSend(id, new LossReport(loss, IsWithdrawn: false));
-        return loss;
+        StoreAndSend(id, loss);
     }
-
-    /// <summary>Blocks on the disk.</summary>
-    public void Withdraw(ReplicaId id, PartitionLoss loss) => StoreAndSend(id, new LossReport(loss, IsWithdrawn: true));
 
     protected override void Pending(int count, string reason) =>
         ReplicationEvents.LossesNotRecorded(logger, count, reason);
 
     protected override async Task<bool> RequestAsync(
-        IReadOnlyDictionary<ReplicaId, ImmutableList<LossReport>> batch, long brokerEpoch, TimeSpan timeout)
+        IReadOnlyDictionary<ReplicaId, ImmutableList<PartitionLoss>> batch, long brokerEpoch, TimeSpan timeout)
     {
         if (!LossChanges.AreSupported(metadata.Current))
         {
@@ -102,47 +93,45 @@ internal sealed class LossReporter(
     private void Restore(ReportLossesRequest.ReportedLoss stored)
     {
         var id = new ReplicaId(stored.TopicId, stored.PartitionIndex, metadata.BrokerId);
-        var report = new LossReport(LossDecisions.ToLoss(metadata.BrokerId, stored), stored.IsWithdrawn);
-        Send(id, AddToUnrecorded(id, report));
+        Send(id, AddToUnrecorded(id, LossDecisions.ToLoss(metadata.BrokerId, stored)));
     }
 
-    private void StoreAndSend(ReplicaId id, LossReport report)
+    private void StoreAndSend(ReplicaId id, PartitionLoss loss)
     {
         lock (_filesLock)
         {
-            var reports = AddToUnrecorded(id, report);
+            var reports = AddToUnrecorded(id, loss);
             var file = MessageBuffer.Encode(CreateRequest([new(id, reports)]), FileVersion);
             AccessDirectories(directory => directory.WriteLossReport(id.TopicId, id.Partition, file));
             Send(id, reports);
         }
     }
 
-    private void Send(ReplicaId id, ImmutableList<LossReport> reports)
+    private void Send(ReplicaId id, ImmutableList<PartitionLoss> reports)
     {
         _unrecorded = _unrecorded.SetItem(id, reports);
         EnqueueItem(id, reports);
     }
 
     /// <returns>The replica's reports with this one, within the bound that the metadata has too.</returns>
-    private ImmutableList<LossReport> AddToUnrecorded(ReplicaId id, LossReport report)
+    private ImmutableList<PartitionLoss> AddToUnrecorded(ReplicaId id, PartitionLoss loss)
     {
-        var reports = _unrecorded.GetValueOrDefault(id, []);
-        if (reports.Find(other => other.Loss.IsSameAs(report.Loss)) is { } earlier)
+        var losses = _unrecorded.GetValueOrDefault(id, []);
+        if (losses.Exists(loss.IsSameAs))
         {
-            return reports.Replace(earlier, earlier with { IsWithdrawn = report.IsWithdrawn });
+            return losses;
         }
 
-        var losses = reports.FindAll(other => !other.IsWithdrawn);
-        if (report.IsWithdrawn || losses.Count < PartitionLoss.MaxPerPartition)
+        if (losses.Count < PartitionLoss.MaxPerPartition)
         {
-            return reports.Add(report);
+            return losses.Add(loss);
         }
 
-        return reports.Replace(losses[^1], report with { Loss = losses[^1].Loss.MergeWith(report.Loss) });
+        return losses.SetItem(losses.Count - 1, losses[^1].MergeWith(loss));
     }
 
     /// <summary>Keeps the reports of a replica that has found another loss meanwhile. They are sent again.</summary>
-    private void ForgetRecorded(IReadOnlyDictionary<ReplicaId, ImmutableList<LossReport>> batch)
+    private void ForgetRecorded(IReadOnlyDictionary<ReplicaId, ImmutableList<PartitionLoss>> batch)
     {
         lock (_filesLock)
         {
@@ -169,21 +158,21 @@ internal sealed class LossReporter(
         }
     }
 
-    private ReportLossesRequest CreateRequest(IEnumerable<KeyValuePair<ReplicaId, ImmutableList<LossReport>>> batch)
+    private ReportLossesRequest CreateRequest(
+        IEnumerable<KeyValuePair<ReplicaId, ImmutableList<PartitionLoss>>> batch)
     {
         var losses =
             from replica in batch
-            from report in replica.Value
+            from loss in replica.Value
             select new ReportLossesRequest.ReportedLoss
             {
                 TopicId = replica.Key.TopicId,
                 PartitionIndex = replica.Key.Partition,
-                Kind = (sbyte)report.Loss.Kind,
-                FirstOffset = report.Loss.FirstOffset,
-                EndOffset = report.Loss.EndOffset,
-                FoundAtMs = report.Loss.FoundAtMs,
-                Reason = report.Loss.Reason,
-                IsWithdrawn = report.IsWithdrawn,
+                Kind = (sbyte)loss.Kind,
+                FirstOffset = loss.FirstOffset,
+                EndOffset = loss.EndOffset,
+                FoundAtMs = loss.FoundAtMs,
+                Reason = loss.Reason,
             };
         return new ReportLossesRequest { BrokerId = metadata.BrokerId, Losses = [.. losses] };
     }

@@ -41,12 +41,6 @@ public sealed class ReplicaRepairs : IDisposable
     /// <summary>A gap or conflict in tiered storage. Each leader finds it again for as long as it lasts.</summary>
     private sealed record TierFault(ReplicaId Id, DamagedRange Range, bool IsConflict);
 
-    /// <summary>A reported loss that is withdrawn if this replica copies the marker.</summary>
-    private sealed record MarkerReport(ReplicaId Id, LostMarker Marker, PartitionLoss Loss);
-
-    /// <summary>A replaced leader finds its markers soon, so older reports are dropped.</summary>
-    private const int MaxMarkerReports = 1000;
-
     private readonly RepairSettings _settings;
     private readonly ReplicaMetadata _metadata;
     private readonly ReplicaDirectory _replicas;
@@ -55,7 +49,6 @@ public sealed class ReplicaRepairs : IDisposable
     private readonly IWorkThread _thread;
     private readonly CancellationTokenSource _stopping = new();
     private ImmutableArray<TierFault> _tierFaults = [];
-    private ImmutableArray<MarkerReport> _markerReports = [];
     private long _repairedSegmentCount;
 
     internal ReplicaRepairs(
@@ -208,27 +201,11 @@ public sealed class ReplicaRepairs : IDisposable
         _losses.Report(replica.Id, LossKind.CutByFollower, offset, replica.Log.LogEndOffset, reason);
 
     /// <summary>Reports a transaction that is still open where its producer's next one begins.</summary>
-    internal void OnMarkerLost(Replica replica, LostMarker marker, long nextFirstOffset)
+    internal void OnMarkerLost(Replica replica, LostMarker marker)
     {
         var reason = $"producer {marker.ProducerId} has begun its next transaction, whose outcome now applies to both";
-        var loss = _losses.Report(replica.Id, LossKind.TransactionMarker, marker.FirstOffset, nextFirstOffset, reason);
-        var report = new MarkerReport(replica.Id, marker, loss);
-        ImmutableInterlocked.Update(ref _markerReports, reports => [.. reports.TakeLast(MaxMarkerReports - 1), report]);
+        _losses.Report(replica.Id, LossKind.TransactionMarker, marker.FirstOffset, marker.NextFirstOffset, reason);
         ReplicationEvents.MarkerLost(_logger, replica.TopicPartition, marker.FirstOffset, reason);
-    }
-
-    /// <summary>Withdraws the reports of the markers that a follower is about to copy.</summary>
-    internal void WithdrawFoundMarkers(Replica replica, ReadOnlySpan<byte> batches)
-    {
-        foreach (var report in _markerReports)
-        {
-            if (report.Id == replica.Id && report.Marker.IsFoundIn(batches, replica.Log))
-            {
-                ImmutableInterlocked.Update(ref _markerReports, reports => reports.Remove(report));
-                _losses.Withdraw(replica.Id, report.Loss);
-                ReplicationEvents.MarkerFound(_logger, replica.TopicPartition, report.Marker.FirstOffset);
-            }
-        }
     }
 
     /// <summary>An addition to the reason of a loss at the log's end; empty if no transaction is open.</summary>

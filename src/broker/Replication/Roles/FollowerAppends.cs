@@ -156,7 +156,6 @@ internal sealed class FollowerAppends(
         else
         {
             AlignEmptyLog(batches);
-            host.Repairs.WithdrawFoundMarkers(replica, batches);
             var result = log.AppendCopy(batches, fetched.At.LeaderEpoch, fetched.Age);
             if (result.Error != ErrorCode.None)
             {
@@ -217,6 +216,7 @@ internal sealed class FollowerAppends(
     private void AdoptLeaderOffsets(AppendFetched fetched)
     {
         replica.AdvanceHighWatermark(Math.Min(fetched.HighWatermark, replica.Log.LogEndOffset));
+        role.MarkerLosses.ReportCommitted();
         retention.FollowLogStart(Math.Min(fetched.LogStartOffset, replica.HighWatermark));
     }
 

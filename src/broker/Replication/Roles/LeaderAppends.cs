@@ -315,8 +315,8 @@ internal sealed class LeaderAppends(
         {
             if (withLostMarker is { } transaction)
             {
-                var marker = new LostMarker(transaction.ProducerId, transaction.FirstOffset, transaction.NextEpoch);
-                host.Repairs.OnMarkerLost(replica, marker, result.BaseOffset);
+                role.MarkerLosses.Add(
+                    new LostMarker(transaction.ProducerId, transaction.FirstOffset, result.BaseOffset, role.Epoch));
             }
 
             AcknowledgeOrEnqueue(append, result);

@@ -240,6 +240,7 @@ internal sealed class LeaderRole(
     {
         var highWatermark = leader.HighWatermark;
         replica.AdvanceHighWatermark(highWatermark);
+        role.MarkerLosses.ReportCommitted();
         acks.Uncommitted.CompleteUpTo(highWatermark);
         if (role.Mirror is { } mirror && IsSealed(mirror, leader))
         {

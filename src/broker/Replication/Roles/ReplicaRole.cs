@@ -49,6 +49,9 @@ internal sealed class ReplicaRole(ReplicaHost host, Replica replica, PendingAcks
     /// <summary>Null unless a mirror keeps the topic read-only.</summary>
     public MirrorRole? Mirror { get; set; }
 
+    /// <summary>They outlast a leadership, because the next leader may commit its batches.</summary>
+    public SuspectedMarkerLosses MarkerLosses { get; } = new(host.Repairs, replica);
+
     public int Epoch => replica.Leadership.Epoch;
     public bool IsLeader => State == ReplicaState.Leader;
     public bool IsOffline => State == ReplicaState.Offline;

@@ -38,12 +38,10 @@ public sealed partial class DamageRepairTests
         Assert.Contains("producer 7", report.Range.Reason, StringComparison.Ordinal);
     }
 
-    /// <remarks>A marker in epoch 2 ends the next transaction, so the first one has indeed lost its marker.</remarks>
     [Theory]
-    [InlineData(1, false)]
-    [InlineData(2, true)]
-    public async Task A_replaced_leader_withdraws_its_report_if_its_successor_has_the_marker(
-        short markerEpoch, bool staysReported)
+    [InlineData(true)]
+    [InlineData(false)]
+    public async Task A_replaced_leader_reports_no_marker_that_only_its_successor_has(bool restarts)
     {
         await using var cluster = Start(NoScrubbing);
         cluster.Controller.FinishUpgrade();
@@ -52,19 +50,20 @@ public sealed partial class DamageRepairTests
         cluster.Network.Isolate(1, TestCluster.Ids);
         cluster.Controller.Hold(1, true);
         cluster.Controller.Fence(1);
-        await cluster.AppendAsync(Orders, Batches.Marker(7, markerEpoch, commit: false));
-        var replaced = cluster.Nodes[1];
-        await replaced.AppendAsync(Orders, Batches.Idempotent(7, 1, 0, transactional: true), timeoutMs: 50);
-        var loss = Assert.Single(await WhenLossesAreRecordedAsync(cluster, replaced));
-        Assert.Equal(LossKind.TransactionMarker, loss.Kind);
+        await cluster.AppendAsync(Orders, Batches.Marker(7, 1, commit: false));
+        await cluster.Nodes[1].AppendAsync(Orders, Batches.Idempotent(7, 1, 0, transactional: true), timeoutMs: 50);
+        if (restarts)
+        {
+            await cluster.StopAsync(1);
+        }
 
         cluster.Network.HealAll();
         cluster.Controller.Hold(1, false);
+        var replaced = restarts ? cluster.StartNode(1) : cluster.Nodes[1];
         cluster.Controller.Unfence(1);
         await cluster.WaitUntilInSyncAsync(Orders);
 
-        await cluster.WhenAsync(
-            "only a true loss is recorded", () => cluster.Controller.Image.Losses.All.Any() == staysReported);
+        Assert.Empty(await WhenLossesAreRecordedAsync(cluster, replaced));
     }
 
     [Theory]

@@ -10,7 +10,6 @@ request
     EndOffset int64 0+                                        # the offset after the last lost one, -1 if unknown
     FoundAtMs int64 0+                                        # when the loss was found, in ms since 1970
     Reason string 0+                                          # what has happened, as a clause
-    IsWithdrawn bool 0+                                       # whether an earlier report of this loss has proved wrong
 
 response
   ErrorCode error 0+                                          # what went wrong, 0 for nothing
