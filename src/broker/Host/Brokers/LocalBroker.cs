@@ -224,7 +224,9 @@ public sealed class LocalBroker : IClusterAccess, IOwnBroker
             node.Log);
         _ports = ports;
         _dryRun = new ProduceDryRun(broker, schemas);
-        Replicas.DiskSpace.Measured += new Ballast(node.Log).AdjustTo;
+        var ballast = new Ballast(node.Log);
+        Replicas.DiskSpace.Measured += (measured, freeBytes, reserveBytes) =>
+            ballast.AdjustWithMetadata(directories, measured, freeBytes, reserveBytes);
         var logDirectories = new LogDirectoriesService(directories, Replicas, _lifecycle, _terminator);
         var membership = new MembershipService(_bootstrap, _metadata, Replicas.Contact, node.Time, _terminator);
         INodeService?[] services =

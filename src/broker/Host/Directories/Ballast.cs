@@ -1,5 +1,6 @@
 using System.Collections.Concurrent;
 using Microsoft.Extensions.Logging;
+using Milena.Model;
 using Milena.Storage;
 
 namespace Milena.Host;
@@ -55,6 +56,19 @@ internal sealed partial class Ballast(ILogger log)
             var share = Math.Min(1, freeBytes / 2.0 / fullBytes);
             _bytesForStart[directory.FullPath] = (long)(startBytes * share);
             ChangeFile(directory.FullPath, path => Grow(path, (long)(fullBytes * share)));
+        }
+    }
+
+    /// <summary>Also adjusts a separate metadata directory, which has no reserve, and so no measurements.</summary>
+    /// <exception cref="LogIOException">The metadata directory cannot be measured.</exception>
+    public void AdjustWithMetadata(
+        DataDirectories directories, LogDirectory measured, long freeBytes, long reserveBytes)
+    {
+        AdjustTo(measured, freeBytes, reserveBytes);
+        if (reserveBytes > 0 && !directories.Logs.All.Contains(directories.Metadata))
+        {
+            var (totalBytes, usableBytes) = directories.Metadata.Space();
+            AdjustTo(directories.Metadata, usableBytes, DiskReserve.Of(setting: -1, totalBytes));
         }
     }
 
