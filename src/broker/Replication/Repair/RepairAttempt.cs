@@ -51,6 +51,12 @@ internal sealed class RepairAttempt(
     /// <summary>Whether the attempt has met a replica that is starting, or that looks like one.</summary>
     public bool HasMetStartingPeer { get; private set; }
 
+    /// <summary>Whether recovery has cut a damaged batch that other replicas may have as an acknowledged one.</summary>
+    private bool EndsAtSuspectCut =>
+        otherBrokers.Count > 0
+        && _log.Settings.SyncsEveryRecord
+        && _log.Recovery.SuspectCut?.Offset == _log.LogEndOffset;
+
     public async Task RunAsync()
     {
         if (takeover is not null && !await TryCatchUpWithPeersAsync(takeover).ConfigureAwait(false))
@@ -95,6 +101,14 @@ internal sealed class RepairAttempt(
         {
             var isChecked = await TryContinueAfterTieredStorageAsync(takeoverOptions).ConfigureAwait(false);
             return isChecked && !_log.MayBeIncomplete;
+        }
+
+        // Only a known loss makes the takeover wait for stopped peers. They would cut these records when they return.
+        if (EndsAtSuspectCut && takeoverOptions.KeepsOffsets && ReplicaRepairs.FindLostEnd(_log) is null)
+        {
+            await TryChangeLogAsync(log => log.MarkIncomplete(log.LogEndOffset + 1), takeoverOptions.LeaderEpoch)
+                .ConfigureAwait(false);
+            return false;
         }
 
         var responses = await QueryPeersAsync(takeoverOptions.LeaderEpoch).ConfigureAwait(false);
@@ -281,7 +295,9 @@ internal sealed class RepairAttempt(
 
         void ReportAndSkip(Log log)
         {
-            repairs.OnLost(replica, lost with { Reason = lost.Reason + ReplicaRepairs.DescribeOpenTransactions(log) });
+            var cut = EndsAtSuspectCut ? "; later ones may be lost too, and its *.log.damaged files hold them" : "";
+            var reason = lost.Reason + cut + ReplicaRepairs.DescribeOpenTransactions(log);
+            repairs.OnLost(replica, lost with { Reason = reason });
             log.SkipTo(lost.To, takeoverOptions.LeaderEpoch);
         }
     }

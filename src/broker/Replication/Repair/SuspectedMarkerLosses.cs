@@ -1,6 +1,6 @@
 namespace Milena.Replication;
 
-/// <summary>A transaction that was still open when a leader appended the first batch of its producer's next one.</summary>
+/// <summary>A transaction that was open when a leader appended the first batch of its producer's next one.</summary>
 /// <param name="FirstOffset">Where the open transaction begins.</param>
 /// <param name="NextFirstOffset">Where that batch begins.</param>
 /// <param name="LeaderEpoch">The leader epoch of that batch.</param>

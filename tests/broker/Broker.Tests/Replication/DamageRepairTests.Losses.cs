@@ -128,6 +128,32 @@ public sealed partial class DamageRepairTests
     }
 
     [Fact]
+    public async Task A_leader_whose_recovery_has_cut_a_changed_batch_waits_for_the_stopped_replicas()
+    {
+        await using var cluster = Start(NoScrubbing);
+        await FillAsync(cluster, Orders);
+        var segment = cluster.Nodes[3].Find(Orders)!.Log.Segments.All.Last(segment => segment.BaseOffset <= 28);
+        await StopAsync(cluster, victim: 3, Moment.AllStopped);
+        cluster.DiskOf(3).CorruptByte(segment.Path, ((28 - segment.BaseOffset) * BatchBytes) + 100);
+        foreach (var id in TestCluster.Ids)
+        {
+            ForgetCheckpoints(cluster.DiskOf(id));
+        }
+
+        var leader = cluster.StartNode(3);
+        await cluster.WhenAsync(
+            "broker 3 leads or waits", () => leader.Find(Orders)?.Leadership.IsLeader is true || HasAlert(leader));
+        cluster.StartNode(1);
+        cluster.StartNode(2);
+        await cluster.WaitUntilInSyncAsync(Orders);
+
+        Assert.All(cluster.Nodes.Values, node => Assert.Equal(30, node.Find(Orders)!.Log.LogEndOffset));
+        Assert.False(HasAlert(leader));
+
+        static bool HasAlert(TestNode node) => node.Host.Repairs.Damage.Any();
+    }
+
+    [Fact]
     public async Task The_batches_that_recovery_cuts_off_a_mirrored_topic_are_not_reported()
     {
         await using var cluster = Start(NoScrubbing);

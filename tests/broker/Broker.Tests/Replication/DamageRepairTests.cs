@@ -212,7 +212,8 @@ public sealed partial class DamageRepairTests
         await cluster.StopAsync(1);
         cluster.Repair = Scrubbing with { AcceptsLoss = new HashSet<TopicPartition> { Unreplicated } };
         node = cluster.StartNode(1);
-        await cluster.WhenAsync("the loss is reported", () => node.Host.Repairs.Damage.Any(damage => damage.IsLost));
+        await cluster.WhenAsync("the segment is replaced", () => node.Host.Repairs.Repaired > 0);
+        Assert.True(Assert.Single(node.Host.Repairs.Damage).IsLost);
         Assert.Equal(
             [.. bytes[..(2 * BatchBytes)], .. bytes[(3 * BatchBytes)..]],
             TestCluster.ReadLogBytes(node.Find(Unreplicated)!));
