@@ -217,7 +217,7 @@ public sealed partial class LogDirectory : IDisposable
 
         FindMissingLogs(scan);
         var replay = ReplayJournal(scan.Partitions.Values, threads);
-        RecoverLogs(scan.Partitions, settings, threads);
+        RecoverLogs(scan.Partitions, replay, settings, threads);
         DeleteJournalMarkers(replay);
         // Lower the checkpoints of logs that lost records to damage or a crash. Otherwise the next start would treat
         // new records at those offsets as durable, committed or compacted.
@@ -451,7 +451,10 @@ public sealed partial class LogDirectory : IDisposable
     }
 
     private void RecoverLogs(
-        IReadOnlyDictionary<TopicPartition, string> folders, Func<TopicPartition, LogSettings> settings, int threads)
+        IReadOnlyDictionary<TopicPartition, string> folders,
+        JournalReplay replay,
+        Func<TopicPartition, LogSettings> settings,
+        int threads)
     {
         var syncsWholeVolume = !WasCleanShutdown && folders.Count >= MinLogsForVolumeSync;
         using var volume = syncsWholeVolume ? _environment.Disk.TryOpenVolume(FullPath) : null;
@@ -462,6 +465,7 @@ public sealed partial class LogDirectory : IDisposable
                 var recovery = _checkpoints.GetRecoveryState(partition, WasCleanShutdown) with
                 {
                     CallerSyncs = volume is not null,
+                    JournaledOffset = replay.GetDurableOffset(folders[partition]),
                 };
                 RegisterLog(Log.Open(folders[partition], settings(partition), _environment, recovery));
             });

@@ -14,19 +14,56 @@ internal sealed partial class LogLoader
         return settings.SyncsEveryRecord || offset < Math.Max(recovery.HighWatermark, recovery.RecoveryPoint);
     }
 
-    /// <summary>
-    /// Notes a bad batch that was written whole, and has changed since. It may have been acknowledged.
-    /// </summary>
-    /// <returns>False if the reader's fault is an unfinished write.</returns>
-    private bool TryNoteChangedBatch(Segment segment, BatchReader reader, bool hasLaterBatches, DamagedRange damage)
+    /// <summary>Whether the bad batch was written whole, and has changed. It may have been acknowledged.</summary>
+    private bool IsChangedBatch(Segment segment, BatchReader reader, DamagedRange damage)
     {
-        var hasBytes = damage.Position < reader.PaddingStart;
-        if (!IsRestartedReplica || !hasBytes || TornWrites.IsAt(segment, damage.Position, hasLaterBatches, settings))
+        if (!IsRestartedReplica || damage.Position >= reader.PaddingStart)
         {
             return false;
         }
 
-        NoteSuspectCut(damage.From, damage.Reason);
+        var hasLaterBatches = damage.ResumePosition < segment.Size;
+        return !TornWrites.IsAt(segment, damage.Position, hasLaterBatches, settings)
+            || (hasLaterBatches && settings.SyncsEveryRecord && AcknowledgedBatches.ExistAfter(segment, damage));
+    }
+
+    /// <summary>Saves and notes what a cut at a bad batch takes of records that may be committed.</summary>
+    /// <returns>False if intact batches must stay behind the damage, because there is no space for a copy.</returns>
+    private bool TryPrepareCut(Segment segment, BatchReader reader, DamagedRange damage)
+    {
+        var hasLaterBatches = damage.ResumePosition < segment.Size;
+        var isChanged = IsChangedBatch(segment, reader, damage);
+        var cutsDurableBytes = damage.From < DurableOffset && damage.Position < segment.Size;
+        var mayBeLastCopy = isChanged || cutsDurableBytes || (hasLaterBatches && damage.From < recovery.HighWatermark);
+        if (mayBeLastCopy || hasLaterBatches)
+        {
+            UnusedSpace.Trim(segment, minSize: damage.Position, settings);
+            if (!DamagedFiles.TrySaveTail(_disk, segment, damage.Position, segment.Size, damage.From))
+            {
+                if (mayBeLastCopy && hasLaterBatches)
+                {
+                    return false;
+                }
+
+                StorageEvents.CutBatchesNotKept(environment.Logger, segment.Path);
+            }
+        }
+
+        if (mayBeLastCopy)
+        {
+            _expectedEndOffset = recovery.HighWatermark;
+        }
+
+        if (isChanged)
+        {
+            NoteSuspectCut(damage.From, damage.Reason);
+        }
+
+        if (hasLaterBatches)
+        {
+            NoteLaterBatches(damage.From, damage.Reason);
+        }
+
         return true;
     }
 
@@ -71,7 +108,12 @@ internal sealed partial class LogLoader
         var unusedStart = UnusedSpace.FindStart(segment, reader.NextPosition, settings);
         var damage = reader.SkipDamage(searchEnd: unusedStart);
         var hasLaterBatches = damage.ResumePosition < segment.Size;
-        var isChanged = TryNoteChangedBatch(segment, reader, hasLaterBatches, damage);
+        var isChanged = IsChangedBatch(segment, reader, damage);
+        if (isChanged)
+        {
+            NoteSuspectCut(damage.From, damage.Reason);
+        }
+
         if (hasLaterBatches)
         {
             NoteLaterBatches(damage.From, damage.Reason);
@@ -87,13 +129,13 @@ internal sealed partial class LogLoader
             end = FindEndOfBatches(reader, segment, unusedStart);
         }
 
-        SaveTailIfSpaceAllows(segment, damage, end);
+        SaveTailIfSpaceAllows(segment, damage.Position, end, damage.From);
     }
 
-    /// <summary>For batches that no acknowledgement has called durable. A full disk must not stop the start.</summary>
-    private void SaveTailIfSpaceAllows(Segment segment, DamagedRange damage, int end)
+    /// <summary>A full disk must not stop the start.</summary>
+    private void SaveTailIfSpaceAllows(Segment segment, int position, int end, long offset)
     {
-        if (!DamagedFiles.TrySaveTornTail(_disk, segment, damage.Position, end, damage.From))
+        if (!DamagedFiles.TrySaveTail(_disk, segment, position, end, offset))
         {
             StorageEvents.CutBatchesNotKept(environment.Logger, segment.Path);
         }
@@ -118,14 +160,11 @@ internal sealed partial class LogLoader
         return reader.NextPosition;
     }
 
-    /// <summary>
-    /// Saves durable or intact committed batches before they are cut off: they may be the last copy. Trims the
-    /// segment's unused space first.
-    /// </summary>
-    private void CopyTailToDamagedFile(Segment segment, int position, long offset)
+    /// <summary>Saves a durable last batch with a wrong offset or epoch before it is cut off.</summary>
+    private void SaveLastBatch(Segment segment, int position, long offset)
     {
         UnusedSpace.Trim(segment, minSize: position, settings);
-        DamagedFiles.SaveCopyOfTail(_disk, segment, position, offset);
+        SaveTailIfSpaceAllows(segment, position, segment.Size, offset);
         _expectedEndOffset = recovery.HighWatermark;
     }
 

@@ -117,7 +117,7 @@ internal sealed partial class LogLoader
                 {
                     if (endOffset < DurableOffset)
                     {
-                        CopyTailToDamagedFile(segment, position, endOffset);
+                        SaveLastBatch(segment, position, endOffset);
                     }
 
                     TruncateSegment(segment, position, endOffset, lastBatchFault);
@@ -156,28 +156,10 @@ internal sealed partial class LogLoader
             }
 
             var damage = reader.SkipDamage();
-            if (damage.To <= DurableOffset)
+            if (damage.To <= DurableOffset || !TryPrepareCut(segment, reader, damage))
             {
                 RecordDamagedRange(segment, damage, replay);
                 continue;
-            }
-
-            var cutsIntactBatches = damage.ResumePosition < segment.Size;
-            var isChanged = TryNoteChangedBatch(segment, reader, cutsIntactBatches, damage);
-            if (cutsIntactBatches)
-            {
-                NoteLaterBatches(damage.From, damage.Reason);
-            }
-
-            var cutsDurableBytes = endOffset < DurableOffset && position < segment.Size;
-            if (isChanged || cutsDurableBytes || (cutsIntactBatches && endOffset < recovery.HighWatermark))
-            {
-                CopyTailToDamagedFile(segment, position, endOffset);
-            }
-            else if (cutsIntactBatches)
-            {
-                UnusedSpace.Trim(segment, minSize: position, settings);
-                SaveTailIfSpaceAllows(segment, damage, segment.Size);
             }
 
             TruncateSegment(segment, position, endOffset, fault);

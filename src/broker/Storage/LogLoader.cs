@@ -38,9 +38,9 @@ internal sealed partial class LogLoader(
     private long DurableOffset => recovery switch
     {
         { IsReplica: false } => 0,
-        { CheckpointIsLost: false } => recovery.RecoveryPoint,
+        { CheckpointIsLost: false } => Math.Max(recovery.RecoveryPoint, recovery.JournaledOffset),
         { CleanShutdown: true } => long.MaxValue - 1,
-        _ => recovery.HighWatermark,
+        _ => Math.Max(recovery.HighWatermark, recovery.JournaledOffset),
     };
 
     private bool DefersSync => recovery.CallerSyncs && _report.IsClean;

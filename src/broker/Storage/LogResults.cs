@@ -74,6 +74,9 @@ public readonly record struct LogRecovery(
     /// <summary>The folder was last written as a replica, so a missing <see cref="LogSummary"/> may be lost.</summary>
     internal bool ExpectsSummary { get; init; }
 
+    /// <summary>The offset below which the journal shows that the log was durable; 0 if it shows nothing.</summary>
+    internal long JournaledOffset { get; init; }
+
     /// <summary>Where the log ended when this same process closed it; null after a restart.</summary>
     internal long? KnownEndOffset { get; init; }
 }

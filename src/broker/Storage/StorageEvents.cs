@@ -74,7 +74,7 @@ internal static partial class StorageEvents
     public static partial void RemovalPostponed(ILogger logger, string folder, string reason);
 
     [LoggerMessage(
-        17, LogLevel.Warning, "{Path}: the batches after a torn write are not kept, for lack of space or resources")]
+        17, LogLevel.Warning, "{Path}: the bytes that recovery cuts are not kept, for lack of space or resources")]
     public static partial void CutBatchesNotKept(ILogger logger, string path);
 
     [LoggerMessage(18, LogLevel.Debug, "{TopicPartition}: the log cannot use the journal now: {Reason}")]

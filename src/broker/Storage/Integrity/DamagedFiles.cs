@@ -19,9 +19,9 @@ internal static class DamagedFiles
     public static void SaveCopyOfTail(IDisk disk, Segment segment, int position, long offset) =>
         CopyRange(disk, segment, position, segment.Size, FindUnusedPath(disk, segment.Folder, offset));
 
-    /// <summary>Copies a segment from a torn write up to the position <paramref name="end"/>.</summary>
+    /// <summary>Copies a segment from a bad batch up to the position <paramref name="end"/>.</summary>
     /// <returns>False if a shortage has prevented it. No file is left then.</returns>
-    public static bool TrySaveTornTail(IDisk disk, Segment segment, int position, int end, long offset)
+    public static bool TrySaveTail(IDisk disk, Segment segment, int position, int end, long offset)
     {
         try
         {

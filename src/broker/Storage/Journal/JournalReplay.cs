@@ -12,8 +12,13 @@ namespace Milena.Storage;
 internal sealed class JournalReplay(IDisk disk)
 {
     private readonly ConcurrentDictionary<long, JournalMarker> _markers = new();
+    private readonly Dictionary<string, long> _durableOffsets = [];
 
     public IReadOnlyList<JournalMarker> Markers => [.. _markers.Values.OrderBy(marker => marker.Key)];
+
+    /// <summary>An entry begins where its log was durable, so the last one is a checkpoint of that moment.</summary>
+    /// <returns>0 if the folder has no entry.</returns>
+    public long GetDurableOffset(string folder) => _durableOffsets.GetValueOrDefault(Path.GetFullPath(folder));
 
     /// <summary>Thread-safe.</summary>
     public void FindMarkers(string folder)
@@ -35,11 +40,20 @@ internal sealed class JournalReplay(IDisk disk)
         foreach (var segmentEntries in entries.GroupBy(entry => entry.Key))
         {
             // Retention may have deleted the segment.
-            var path = _markers[segmentEntries.Key].SegmentPath;
-            if (disk.FileExists(path))
+            var marker = _markers[segmentEntries.Key];
+            if (disk.FileExists(marker.SegmentPath))
             {
-                RestoreSegment(path, segmentEntries.OrderBy(entry => entry.Position));
+                RestoreSegment(marker.SegmentPath, segmentEntries.OrderBy(entry => entry.Position));
+                RaiseDurableOffset(marker.Folder, segmentEntries.MaxBy(entry => entry.Position));
             }
+        }
+    }
+
+    private void RaiseDurableOffset(string folder, JournalEntry entry)
+    {
+        if (RecordBatchHeader.TryRead(entry.Batches.Span, out var first) == ErrorCode.None)
+        {
+            _durableOffsets[Path.GetFullPath(folder)] = Math.Max(GetDurableOffset(folder), first.BaseOffset);
         }
     }
 

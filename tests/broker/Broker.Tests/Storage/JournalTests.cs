@@ -161,6 +161,33 @@ public sealed class JournalTests : IDiskErrorSink, IDisposable
         Assert.Equal(2, Assert.Single(restarted.Logs).Value.LogEndOffset);
     }
 
+    [Theory]
+    [InlineData(true)]
+    [InlineData(false)]
+    public void A_zeroed_sector_before_an_entry_is_damage_and_the_later_records_stay(bool hasCheckpoint)
+    {
+        var log = OpenJournaledLog(0);
+        if (hasCheckpoint)
+        {
+            _directory.WriteCheckpoints();
+        }
+
+        log.Append(LogFixture.CreateBatchWithoutZeros(valueBytes: 100_000), 0);
+        Journal.FlushSegment(log);
+        _directory.Journal.Commit([Append(log)]);
+        var disk = _disk.CopyAfterCrash(new Random(1));
+        using (var file = disk.Open(log.Segments.Active.Path, FileOpenMode.Existing))
+        {
+            file.Write(4096, new byte[512]);
+        }
+
+        using var restarted = Load(disk);
+
+        var recovered = restarted.Logs[log.TopicPartition];
+        Assert.Equal([(1L, 2L)], recovered.Damage.Select(damage => (damage.From, damage.To)));
+        Assert.Equal(3, recovered.LogEndOffset);
+    }
+
     [Fact]
     public void The_end_of_a_crashed_log_can_be_read_from_the_journal_without_a_replay()
     {

@@ -58,6 +58,14 @@ internal sealed class LogFixture : IDiskErrorSink
             Environment,
             new LogRecovery(cleanShutdown, recoveryPoint, logStartOffset, CleanedOffset: cleanedOffset));
 
+    /// <summary>Recovery takes a bad batch with a sector of zeros for an unfinished write.</summary>
+    public static byte[] CreateBatchWithoutZeros(int valueBytes)
+    {
+        using var builder = new RecordBatchBuilder();
+        var value = Enumerable.Repeat((byte)'x', valueBytes).ToArray();
+        return builder.Add(Batches.DefaultTimestampMs, null, value).Build();
+    }
+
     /// <summary>Every byte from an offset on, read in pieces as a consumer would.</summary>
     public static byte[] ReadAll(Log log, long from = -1, long? until = null, int maxBytes = 1000)
     {

@@ -58,6 +58,62 @@ public sealed class SuspectCutTests
         Assert.InRange(reportCount, SeedCount * 95 / 100, SeedCount);
     }
 
+    [Theory]
+    [InlineData(5, null, false)]
+    [InlineData(6, null, true)]
+    [InlineData(1, false, false)]
+    [InlineData(1, true, true)]
+    public void A_zeroed_sector_is_a_loss_if_later_batches_prove_an_acknowledgement(
+        int laterBatches, bool? commits, bool isLoss)
+    {
+        var fixture = new LogFixture(new LogSettings { FlushMessages = 1 }, seed: 1);
+        fixture.Append(LogFixture.CreateBatchWithoutZeros(valueBytes: 2000));
+        for (var sequence = 0; sequence < laterBatches; sequence++)
+        {
+            fixture.Append(Batches.Idempotent(7, 0, sequence, transactional: commits is not null));
+        }
+
+        if (commits is { } commit)
+        {
+            fixture.Log.Append(Batches.Marker(7, 0, commit), 0, AppendOrigin.Coordinator);
+        }
+
+        fixture.Log.Flush();
+        CutPower(fixture);
+        using (var file = fixture.Disk.Open(Segment, FileOpenMode.Existing))
+        {
+            file.Write(512, new byte[512]);
+        }
+
+        using var log = Recover(fixture);
+
+        Assert.True(log.Recovery.HasCutLaterBatches);
+        Assert.Equal(isLoss, log.Recovery.SuspectCut is { Offset: 0 });
+    }
+
+    [Theory]
+    [InlineData(0, 3)]
+    [InlineData(2, 2)]
+    public void A_changed_batch_on_a_full_disk_stops_no_start_and_costs_no_intact_batch(int badBatch, int endOffset)
+    {
+        var fixture = new LogFixture(new LogSettings { FlushMessages = 1 }, seed: 1);
+        for (var i = 0; i < 3; i++)
+        {
+            fixture.Append(LogFixture.CreateBatchWithoutZeros(valueBytes: 50_000));
+        }
+
+        var batchBytes = fixture.Log.SizeInBytes / 3;
+        fixture.Log.Flush();
+        CutPower(fixture);
+        fixture.Disk.CorruptByte(Segment, (badBatch * batchBytes) + 100);
+        fixture.Disk.CapacityBytes = fixture.Disk.UsedBytes + 10_000;
+
+        using var log = Recover(fixture);
+
+        Assert.Equal(endOffset, log.LogEndOffset);
+        Assert.Equal(badBatch, log.Recovery.SuspectCut?.Offset ?? Assert.Single(log.Damage).From);
+    }
+
     private static LogFixture CreateSyncedLog(int seed)
     {
         var fixture = new LogFixture(new LogSettings { FlushMessages = 1 }, seed);
