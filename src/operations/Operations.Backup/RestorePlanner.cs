@@ -1,3 +1,4 @@
+using System.Collections.ObjectModel;
 using Milena.Client;
 using Milena.Model;
 using Milena.Protocol;
@@ -8,8 +9,6 @@ namespace Milena.Operations.Backup;
 /// <param name="notes">Receives a sentence for each difference from the backup.</param>
 internal sealed class RestorePlanner(AdminClient admin, RestoreOptions options, int brokerCount, List<string> notes)
 {
-    private const int DefaultReplicas = 3;
-
     /// <returns>A plan for each topic that an earlier run has not completed.</returns>
     /// <exception cref="BackupException">An existing topic cannot take the records of the backup.</exception>
     public async Task<List<TopicRestorePlan>> PlanTopicsAsync(List<BackupTopic> topics, CancellationToken cancellation)
@@ -18,6 +17,8 @@ internal sealed class RestorePlanner(AdminClient admin, RestoreOptions options, 
         var isInterrupted = found.Exists(
             topic => topic.Existing is { Role: SiteRole.Restoring } existing && existing.IsRestoredFrom(topic.Saved));
         var isSupported = await SupportsAnyTopicAsync(cancellation).ConfigureAwait(false);
+        var missing = found.Find(topic => topic.Existing is null).Saved;
+        var canGrow = missing is not null && await SupportsGrowthAsync(missing.Name, cancellation).ConfigureAwait(false);
         var plans = new List<TopicRestorePlan>();
         foreach (var (saved, existing) in found)
         {
@@ -28,7 +29,7 @@ internal sealed class RestorePlanner(AdminClient admin, RestoreOptions options, 
             }
 
             var canMark = isSupported && await CanMarkAsync(saved.Name, existing, cancellation).ConfigureAwait(false);
-            plans.Add(PlanTopic(saved, existing, canMark));
+            plans.Add(PlanTopic(saved, existing, canMark, canGrow));
         }
 
         var occupied = plans.FindAll(plan => plan is { Existing.HasRecords: true, IsResumed: false });
@@ -97,6 +98,16 @@ internal sealed class RestorePlanner(AdminClient admin, RestoreOptions options, 
         return versions.TrueForAll(version => version >= 0);
     }
 
+    /// <summary>Whether the cluster adds replicas as brokers join. Kafka rejects the setting for that.</summary>
+    private async Task<bool> SupportsGrowthAsync(string missingTopic, CancellationToken cancellation)
+    {
+        var settings = new Dictionary<string, string> { [TopicCopies.TargetSetting] = "1" };
+        var probe = new NewTopic(missingTopic, Partitions: 1, ReplicationFactor: 1) { Configs = settings };
+        var results = await admin.CreateTopicsAsync([probe], validateOnly: true, cancellation).ConfigureAwait(false);
+        results.ThrowUnless(ErrorCode.InvalidConfig);
+        return results.Errors.Count == 0;
+    }
+
     /// <summary>False if the user may only write to the topic, or if another site is its active one.</summary>
     private async Task<bool> CanMarkAsync(string topic, ExistingTopic? existing, CancellationToken cancellation)
     {
@@ -133,7 +144,7 @@ internal sealed class RestorePlanner(AdminClient admin, RestoreOptions options, 
         return isInterrupted || (isAccepted && !wasEmptied);
     }
 
-    private TopicRestorePlan PlanTopic(BackupTopic saved, ExistingTopic? existing, bool canMark)
+    private TopicRestorePlan PlanTopic(BackupTopic saved, ExistingTopic? existing, bool canMark, bool canGrow)
     {
         var isIndexed = IsIndexed(saved, existing);
         if (isIndexed || saved.Settings.ContainsKey(Schedules.TargetSetting))
@@ -141,9 +152,10 @@ internal sealed class RestorePlanner(AdminClient admin, RestoreOptions options, 
             RequireSamePartitioner(saved, existing);
         }
 
+        var needsDefinition = existing is null or { HasTemporarySettings: true };
         var plan = new TopicRestorePlan(saved, existing)
         {
-            Definition = existing is null or { HasTemporarySettings: true } ? DefineTopic(saved, canMark) : null,
+            Definition = needsDefinition ? DefineTopic(saved, canMark, canGrow) : null,
             IsIndexed = isIndexed,
             // Release 0.4.0 knows no marks, but keeps the offsets of indexed topics.
             KeepsOffsets = canMark || isIndexed,
@@ -246,7 +258,7 @@ internal sealed class RestorePlanner(AdminClient admin, RestoreOptions options, 
 
     private static bool IsTrue(string? setting) => bool.TryParse(setting, out var isTrue) && isTrue;
 
-    private NewTopic DefineTopic(BackupTopic topic, bool takesHiddenSettings)
+    private NewTopic DefineTopic(BackupTopic topic, bool takesHiddenSettings, bool canGrow)
     {
         var settings = new Dictionary<string, string>(topic.Settings);
         var hidden = takesHiddenSettings ? topic.HiddenSettings : null;
@@ -265,10 +277,9 @@ internal sealed class RestorePlanner(AdminClient admin, RestoreOptions options, 
             settings = settings.Where(setting => !ClusterSettings.NeedsMoreReplicas(setting, replicas)).ToDictionary();
         }
 
-        // A factor that nobody may have chosen is left to the cluster, which then adds replicas as brokers join.
-        var mayBeUnchosen = topic.Replicas == 1 || (replicas < topic.Replicas && replicas < DefaultReplicas);
-        var factor = takesHiddenSettings && mayBeUnchosen ? (int?)null : replicas;
-        return new NewTopic(topic.Name, topic.Partitions.Count, factor) { Configs = settings };
+        var copy = new NewTopic(topic.Name, topic.Partitions.Count, replicas) { Configs = settings };
+        var original = topic.HiddenSettings ?? ReadOnlyDictionary<string, string>.Empty;
+        return canGrow ? TopicCopies.Define(copy, topic.Replicas, original, brokerCount) : copy;
     }
 
     private void NoteDifferences(TopicRestorePlan plan)

@@ -9,7 +9,10 @@ namespace Milena.Operations.Backup;
 internal sealed class SourceTopic
 {
     private static readonly string[] HiddenSettings =
-        [LogHistory.IdSetting, TopicForks.Setting, .. StatefulFeatures.HiddenTopicSettings];
+    [
+        LogHistory.IdSetting, TopicForks.Setting, .. StatefulFeatures.HiddenTopicSettings,
+        .. TopicCopies.GrowthSettings,
+    ];
 
     private readonly IReadOnlyDictionary<string, ConfigEntry> _settings;
 

@@ -6,8 +6,9 @@ namespace Milena.Client;
 /// <summary>Finds, creates and checks the topics in which services keep their state.</summary>
 internal static class StateTopics
 {
+    public const string ServiceTopic = "milena.service.topic";
+
     private const int MaxReplicas = 3;
-    private const string ServiceTopic = "milena.service.topic";
     private const string Policy = "cleanup.policy";
     private const string Compact = "compact";
 

@@ -145,14 +145,15 @@ internal sealed class SetAsideTopics(MirrorTopic topic)
         string name, FailbackRound round, CancellationToken cancellation)
     {
         var admin = round.Local.Admin;
-        var partitions = round.Local.Topics[topic.Name].Partitions;
-        // A single replica is left to the cluster, which then adds more as brokers join.
-        var replicas = partitions[0].Replicas.Count;
-        var wanted = new NewTopic(name, partitions.Count, replicas > 1 ? replicas : null) { Configs = Settings };
-        var created = await admin.CreateTopicsAsync([wanted], cancellation: cancellation);
-        if (created.Errors.GetValueOrDefault(name)?.Code != ErrorCode.TopicAlreadyExists)
+        var original = round.Local.Topics[topic.Name];
+        var wanted = new NewTopic(name, original.Partitions.Count) { Configs = Settings };
+        try
         {
-            created.ThrowIfFailed();
+            await TopicCopies.CreateAsync(admin, wanted, original, cancellation);
+        }
+        catch (ClientException e) when (e.Code == ErrorCode.TopicAlreadyExists)
+        {
+            // Another partition or an earlier round has created it.
         }
 
         return await admin.DescribeTopicAsync(name, cancellation: cancellation);

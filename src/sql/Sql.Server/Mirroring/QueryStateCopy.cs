@@ -146,9 +146,7 @@ internal sealed class QueryStateCopy(
         var copied = settings.Values.Where(setting => CopiedSettings.Contains(setting.Name))
             .ToDictionary(setting => setting.Name, setting => setting.Value!);
         var sink = await target.Admin.DescribeTopicAsync(query.Sink.Topic, cancellation: cancellation);
-        // A single replica is left to the cluster, which then adds more as brokers join.
-        var replicas = sink.Partitions[0].Replicas.Count;
-        await target.Admin.CreateTopicAsync(
-            to, partitions, replicas > 1 ? replicas : null, configs: copied, cancellation: cancellation);
+        var topic = new NewTopic(to, partitions) { Configs = copied };
+        await TopicCopies.CreateAsync(target.Admin, topic, sink, cancellation);
     }
 }

@@ -37,6 +37,17 @@ public sealed class ClusterRestoreTests(TwoClusters clusters) : BackupTest(clust
         Assert.Equal("Ask the billing team.", await ReadSettingAsync(Name, TopicNotes.Setting));
     }
 
+    [Fact]
+    public async Task A_restored_topic_grows_to_the_target_of_its_source()
+    {
+        await FillTopicAsync(new() { [TopicCopies.TargetSetting] = "5" });
+        await BackUpAsync();
+
+        await RestoreAsync();
+
+        Assert.Equal("5", await ReadSettingAsync(Name, TopicCopies.TargetSetting));
+    }
+
     [Theory]
     [InlineData(false)]
     [InlineData(true)]
