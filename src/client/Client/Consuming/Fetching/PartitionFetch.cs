@@ -43,11 +43,12 @@ internal sealed partial class PartitionFetch(
                 fetcher.RunLocked(() =>
                 {
                     position.StartCommit = offset;
+                    position.BindToTopic(found.Topics[position.Partition.Topic]);
                     position.SetOffset(offset.Offset, offset.LeaderEpoch);
                     position.CommittedOffset = found.Moved.Contains(position.Partition) ? -1 : offset.Offset;
                 });
             }
-            else if (found is not null && !found.Topics.Contains(position.Partition.Topic))
+            else if (found is not null && !found.Topics.ContainsKey(position.Partition.Topic))
             {
                 // The topic seemed deleted, so its offset was not requested. Do not reset: if the topic exists after
                 // all, it must resume at the committed offset.
@@ -113,8 +114,7 @@ internal sealed partial class PartitionFetch(
             }
             else if (position.TopicId == Guid.Empty)
             {
-                position.TopicId = id;
-                position.ReadTopicId = id;
+                position.BindToTopic(id);
             }
             else
             {
@@ -150,6 +150,7 @@ internal sealed partial class PartitionFetch(
         var pending = positions.ToDictionary(position => position.Partition, position => position.Timestamp);
         while (pending.Count > 0)
         {
+            var view = cluster.View;
             var found = await OffsetQuery.QueryLeaderAsync(cluster, broker, pending, options.ReadCommitted, stopping)
                 .ConfigureAwait(false);
             pending = [];
@@ -166,6 +167,8 @@ internal sealed partial class PartitionFetch(
                     {
                         options.OnSkipped?.Invoke(position.Partition, position.FetchOffset, response.Offset);
                     }
+
+                    position.BindToTopic(view.Topics.GetValueOrDefault(position.Partition.Topic)?.Id ?? Guid.Empty);
 
                     // Do not use the reported epoch for truncation checks: it belongs to the record at the offset, not
                     // to the preceding record.

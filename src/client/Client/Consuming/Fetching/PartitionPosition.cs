@@ -33,7 +33,7 @@ internal sealed class PartitionPosition
     public TopicPartition Partition { get; }
 
     /// <summary>
-    /// The topic that the offsets belong to. Empty before the first fetch, and with brokers that have no topic ids.
+    /// The topic that the offsets belong to. Empty before a lookup or fetch, and with brokers without topic ids.
     /// </summary>
     public Guid TopicId { get; set; }
 
@@ -183,6 +183,16 @@ internal sealed class PartitionPosition
         }
 
         return position;
+    }
+
+    /// <summary>Notes which topic the first offset belongs to, because it may be replaced before a fetch.</summary>
+    public void BindToTopic(Guid topicId)
+    {
+        if (TopicId == Guid.Empty)
+        {
+            TopicId = topicId;
+            ReadTopicId = topicId;
+        }
     }
 
     public void SetOffset(long offset, int epoch)

@@ -18,8 +18,8 @@ internal sealed class OffsetCommitter(
 
     /// <summary>The result of an offset fetch.</summary>
     /// <param name="Offsets">The committed offsets. Partitions without a commit are omitted.</param>
-    /// <param name="Topics">The topics whose offsets were requested. Topics that seemed deleted are left out.</param>
-    public sealed record Found(Dictionary<TopicPartition, CommittedOffset> Offsets, IReadOnlyCollection<string> Topics)
+    /// <param name="Topics">The ids of the requested topics, by name. Topics that seemed deleted are left out.</param>
+    public sealed record Found(Dictionary<TopicPartition, CommittedOffset> Offsets, Dictionary<string, Guid> Topics)
     {
         /// <summary>
         /// The partitions whose offset was set by a <see cref="Replay"/>, and is therefore not committed yet.
@@ -37,12 +37,12 @@ internal sealed class OffsetCommitter(
                 var topics = await ResolveTopicIdsAsync(partitions, cancellation).ConfigureAwait(false);
                 if (topics.Count == 0)
                 {
-                    return new Found([], topics.Keys);
+                    return new Found([], topics);
                 }
 
                 var existing = partitions.Where(partition => topics.ContainsKey(partition.Topic)).ToList();
                 var offsets = await SendOffsetFetchAsync(existing, topics, cancellation).ConfigureAwait(false);
-                return new Found(offsets, topics.Keys);
+                return new Found(offsets, topics);
             },
             cancellation).ConfigureAwait(false);
     }

@@ -29,7 +29,7 @@ internal sealed partial class Replay(
     {
         var found = await offsets.FetchOffsetsAsync(partitions, cancellation).ConfigureAwait(false);
         var partitionsToRewind = partitions
-            .Where(partition => found.Topics.Contains(partition.Topic))
+            .Where(partition => found.Topics.ContainsKey(partition.Topic))
             .Where(partition => !options.OwnTopics.Contains(partition.Topic))
             .Where(partition => found.Offsets.GetValueOrDefault(partition).Metadata != CommitMetadata)
             .ToList();
