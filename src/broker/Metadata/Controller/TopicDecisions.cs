@@ -102,8 +102,14 @@ public static class CreateTopicsDecision
             records.Add(TargetReplicationFactor.CreateRecord(topic.Name, context.DefaultReplicationFactor));
         }
 
-        records.AddRange(
-            assignment.Select((replicas, index) => PartitionAssignment.NewPartition(image, id, index, replicas)));
+        var leaderEpoch = DeletedTopicEpochs.FindNext(image, topic.Name);
+        foreach (var (index, replicas) in assignment.Index())
+        {
+            var partition = PartitionAssignment.NewPartition(image, id, index, replicas);
+            partition.LeaderEpoch = leaderEpoch;
+            records.Add(partition);
+        }
+
         return new CreateTopicsResponse.CreatableTopicResult
         {
             Name = topic.Name,
@@ -265,6 +271,7 @@ public static class DeleteTopicsDecision
             response.Responses.Add(new() { Name = topic.Name, TopicId = topic.Id });
         }
 
+        records.AddRange(DeletedTopicEpochs.Remember(image, removed.Select(id => image.FindTopic(id)!)));
         return new Decision([.. records, .. MirrorDecisions.ForgetDeletedTopics(image, removed)], response);
     }
 
@@ -404,7 +411,8 @@ public static class CreatePartitionsDecision
             foreach (var (index, replicas) in assignment.Index())
             {
                 var partition = PartitionAssignment.NewPartition(image, topic.Id, current + index, replicas);
-                partition.LeaderEpoch = MirrorIdentities.FirstLeaderEpoch(image, topic);
+                partition.LeaderEpoch = Math.Max(
+                    MirrorIdentities.FirstLeaderEpoch(image, topic), DeletedTopicEpochs.FindNext(image, topic.Name));
                 records.Add(partition);
             }
         }

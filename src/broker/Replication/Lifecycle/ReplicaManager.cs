@@ -144,8 +144,9 @@ public sealed class ReplicaManager : ReceiveActor, IWithTimers
     /// </summary>
     private static IEnumerable<Guid> GetReconfiguredTopics(ImageChange change)
     {
+        // Broker resources with other names than ids hold the controller's own state.
         var hasBrokerConfigChanged = change.ChangedConfigs
-            .Any(resource => resource.Type == ConfigResourceType.Broker && !MirrorsImage.IsStoredIn(resource));
+            .Any(resource => resource.Type == ConfigResourceType.Broker && resource.Name.All(char.IsAsciiDigit));
         if (hasBrokerConfigChanged)
         {
             return change.Image.TopicsById.Keys;

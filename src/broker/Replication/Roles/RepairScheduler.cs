@@ -93,7 +93,9 @@ internal sealed class RepairScheduler(
         }
 
         var isIntactSoleReplica = isSoleReplicaWithoutLostEnd && !log.NeedsRepair && TieredEndCheck is null;
-        if (registration.Isr.Length > 1 || registration.LeaderEpoch == 0 || isIntactSoleReplica)
+        // A topic that was created again begins above leader epoch 0.
+        var hasFirstLeader = registration is { LeaderEpoch: 0 } or { PartitionEpoch: 0 };
+        if (registration.Isr.Length > 1 || hasFirstLeader || isIntactSoleReplica)
         {
             MarkComplete();
         }

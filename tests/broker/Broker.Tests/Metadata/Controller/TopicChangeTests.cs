@@ -54,7 +54,51 @@ public sealed class TopicChangeTests
         {
             Topics = [new() { Name = "orders" }, new() { TopicId = Images.Orders }],
         };
-        Assert.Single(DeleteTopicsDecision.Decide(TwoTopics, request).Records);
+        Assert.Single(DeleteTopicsDecision.Decide(TwoTopics, request).Records.OfType<RemoveTopicRecord>());
+    }
+
+    [Fact]
+    public void A_topic_that_is_created_again_reuses_no_leader_epoch()
+    {
+        var image = TwoTopics.Apply(new PartitionChangeRecord { TopicId = Images.Orders, PartitionId = 1, Leader = 3 });
+        var deletion = new DeleteTopicsRequest { Topics = [new() { Name = "orders" }] };
+        image = image.Apply([.. DeleteTopicsDecision.Decide(image, deletion).Records]);
+
+        var creation = new CreateTopicsRequest
+        {
+            Topics =
+            [
+                new() { Name = "orders", NumPartitions = 1, ReplicationFactor = 1 },
+                new() { Name = "other", NumPartitions = 1, ReplicationFactor = 1 },
+            ],
+        };
+        var context = Decisions.Context() with { NewId = Guid.NewGuid };
+        image = image.Apply([.. CreateTopicsDecision.Decide(image, creation, context).Records]);
+        var growth = new CreatePartitionsRequest { Topics = [new() { Name = "orders", Count = 2, Assignments = null }] };
+        image = image.Apply([.. CreatePartitionsDecision.Decide(image, growth, context).Records]);
+
+        Assert.Equal([2, 2], image.FindTopic("orders")!.Partitions.Select(partition => partition.LeaderEpoch));
+        Assert.Equal(0, image.FindTopic("other")!.Partitions[0].LeaderEpoch);
+    }
+
+    [Fact]
+    public void The_epochs_of_the_oldest_deletions_are_forgotten_first()
+    {
+        var image = TwoTopics;
+        Delete(["oldest"]);
+        Delete(Enumerable.Range(1, DeletedTopicEpochs.MaxNames - 1).Select(number => $"a{number}"));
+        Assert.Equal(1, DeletedTopicEpochs.FindNext(image, "oldest"));
+
+        Delete(["newest"]);
+
+        string[] names = ["oldest", "a1", "newest"];
+        Assert.Equal([0, 1, 1], names.Select(name => DeletedTopicEpochs.FindNext(image, name)));
+
+        void Delete(IEnumerable<string> deleted)
+        {
+            var topics = deleted.Select(name => TwoTopics.FindTopic("orders")! with { Name = name });
+            image = image.With([.. DeletedTopicEpochs.Remember(image, topics)]) with { Offset = image.Offset + 1 };
+        }
     }
 
     [Fact]
