@@ -89,7 +89,7 @@ public sealed class OffsetFetchHandler(BrokerContext broker, GroupRouting routin
             else
             {
                 AddMirroredOffsets(image, group, unstored);
-                await CommitEmptyTopicsAsync(context, image, group);
+                await CommitEmptyTopicsAsync(context, image, group, request.RequireStable);
             }
 
             group.Topics.AddRange(topicErrorsByGroup[group.GroupId]);
@@ -115,11 +115,15 @@ public sealed class OffsetFetchHandler(BrokerContext broker, GroupRouting routin
     }
 
     /// <summary>
-    /// Tells the coordinator which of the topics without offsets are empty, so that the group does not skip their first
-    /// records after a pause. A mirrored topic gets its offsets from the source.
+    /// Tells the coordinator which of the topics without offsets are empty, and returns the offsets that the group
+    /// then has. A consumer that looked up the log end later would skip the first records. A mirrored topic gets its
+    /// offsets from the source.
     /// </summary>
     private async Task CommitEmptyTopicsAsync(
-        RequestContext context, MetadataImage image, OffsetFetchResponse.OffsetFetchResponseGroup group)
+        RequestContext context,
+        MetadataImage image,
+        OffsetFetchResponse.OffsetFetchResponseGroup group,
+        bool requireStable)
     {
         if (emptyTopics is null
             || !ClientDefaults.MayResetToEnd(context.Connection.SoftwareName)
@@ -135,17 +139,36 @@ public sealed class OffsetFetchHandler(BrokerContext broker, GroupRouting routin
             .Where(topic => image.Mirrors.Find(topic.Id) is null)
             .DistinctBy(topic => topic.Id)
             .ToList();
-        var request = new OffsetFetchRequest { Groups = [new() { GroupId = group.GroupId, Topics = [] }] };
         foreach (var topics in (await emptyTopics.FindAsync(unreadTopics)).Chunk(MaxEmptyTopics))
         {
-            var result = await routing.RequestAsync(context, group.GroupId, request, topics.ToDictionary());
-            if (result.Response is null)
+            var endOffsets = topics.ToDictionary();
+            var entries = group.Topics.FindAll(topic => endOffsets.ContainsKey(topic.TopicId));
+            var request = new OffsetFetchRequest
+            {
+                Groups = [new() { GroupId = group.GroupId, Topics = entries.ConvertAll(ToRequestedTopic) }],
+                RequireStable = requireStable,
+            };
+            var result = await routing.RequestAsync(context, group.GroupId, request, endOffsets);
+            if (result.Response is not OffsetFetchResponse { Groups: [var fetched] })
             {
                 group.ErrorCode = ToRetriableError(result.Error);
                 return;
             }
+
+            foreach (var (entry, topic) in entries.Zip(fetched.Topics))
+            {
+                entry.Partitions = topic.Partitions;
+            }
         }
     }
+
+    private static OffsetFetchRequest.OffsetFetchRequestTopics ToRequestedTopic(
+        OffsetFetchResponse.OffsetFetchResponseTopics topic) => new()
+        {
+            Name = topic.Name,
+            TopicId = topic.TopicId,
+            PartitionIndexes = topic.Partitions.ConvertAll(partition => partition.PartitionIndex),
+        };
 
     /// <summary>
     /// Maps COORDINATOR_NOT_AVAILABLE, which can follow a failed commit, to NOT_COORDINATOR. Older consumers throw on

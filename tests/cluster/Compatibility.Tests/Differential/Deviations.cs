@@ -19,6 +19,7 @@ public static class Deviations
         new(ApiKey.Produce, "ErrorCode", "UnknownServerError", "CorruptMessage", "The same for a payload that does not unpack."),
         new(ApiKey.Produce, "LogStartOffset", "0", "-1", "Goes with the two above: the log is not looked at."),
         new(ApiKey.Produce, "LogStartOffset", "-1", "0", "The same, where Kafka refuses an unknown codec for the version's sake before it looks."),
+        new(ApiKey.OffsetFetch, "CommittedOffset", "-1", "0", "A group that has an offset in a topic reads all of its partitions."),
         new(ApiKey.DescribeConfigs, "ErrorMessage", "", "*", "An error comes with its reason."),
         new(ApiKey.FindCoordinator, "ErrorMessage", "", "*", "The same."),
         new(ApiKey.IncrementalAlterConfigs, "ErrorCode", "UnknownServerError", "InvalidConfig", "An unknown operation is the client's mistake."),

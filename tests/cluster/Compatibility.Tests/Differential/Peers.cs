@@ -169,7 +169,11 @@ public sealed class Session(string host, int port) : IDisposable
     public IResponseMessage? Ask(ApiKey key, short version, IRequestMessage request)
     {
         Last = _client.Ask(key, version, request);
-        if (Last is null)
+
+        // After a fetch below the log start, Milena takes the connection's next ListOffsets for the consumer's reset.
+        var isOutOfRange = Last is FetchResponse fetch && fetch.Responses.SelectMany(topic => topic.Partitions)
+            .Any(partition => partition.ErrorCode == ErrorCode.OffsetOutOfRange);
+        if (Last is null || isOutOfRange)
         {
             _client.Dispose();
             _client = new WireClient(_host, _port);

@@ -64,6 +64,56 @@ public sealed class KnownGroupTests(TransactionTests.Nodes nodes) : IClassFixtur
         Assert.Equal(ErrorCode.Local_AutoOffsetReset, failure.Error.Code);
     }
 
+    [Fact]
+    public async Task A_group_that_joins_an_empty_topic_gets_its_offsets_with_the_first_request()
+    {
+        _topic = nodes.CreateTopic(partitions: 2);
+        await nodes.Cluster.WhenMetadataIsAppliedAsync();
+        List<TopicPartitionOffset> offsets = [];
+        using var consumer = CreateBuilder(reset: null)
+            .SetPartitionsAssignedHandler(
+                (member, partitions) => { offsets = member.Committed(partitions, Wait.Timeout); })
+            .Build();
+
+        consumer.Subscribe(_topic);
+        Assert.True(consumer.Consume(Wait.Token()).IsPartitionEOF);
+
+        Assert.Equal([0, 0], offsets.Select(offset => offset.Offset.Value));
+        consumer.Close();
+    }
+
+    [Theory]
+    [InlineData(1)]
+    [InlineData(5)]
+    public async Task A_running_consumer_reads_a_recreated_topic_from_its_start(int newRecords)
+    {
+        _topic = nodes.CreateTopic(partitions: 1);
+        _unread.Add([]);
+        await WriteAsync(partition: 0, count: 3);
+        using var consumer = CreateConsumer(reset: null);
+        consumer.Assign(new TopicPartitionOffset(_topic, 0, 0));
+        Assert.Equal([0, 1, 2], [ReadOffset(), ReadOffset(), ReadOffset()]);
+
+        consumer.Pause(consumer.Assignment);
+        await ApplyAsync(Change.RecreateTopic, new Random(1));
+        await WriteAsync(partition: 0, newRecords);
+        consumer.Resume(consumer.Assignment);
+
+        Assert.Equal(0, ReadOffset());
+
+        long ReadOffset()
+        {
+            var deadline = Wait.Token();
+            while (true)
+            {
+                if (consumer.Consume(deadline) is { IsPartitionEOF: false } record)
+                {
+                    return record.Offset;
+                }
+            }
+        }
+    }
+
     private async Task ApplyAsync(Change change, Random random)
     {
         await using var client = MilenaClient.Connect(nodes.Cluster.BootstrapServers);
@@ -121,7 +171,9 @@ public sealed class KnownGroupTests(TransactionTests.Nodes nodes) : IClassFixtur
         return [.. records.Order()];
     }
 
-    private IConsumer<Ignore, Ignore> CreateConsumer(AutoOffsetReset? reset) =>
+    private IConsumer<Ignore, Ignore> CreateConsumer(AutoOffsetReset? reset) => CreateBuilder(reset).Build();
+
+    private ConsumerBuilder<Ignore, Ignore> CreateBuilder(AutoOffsetReset? reset) =>
         new ConsumerBuilder<Ignore, Ignore>(new ConsumerConfig
         {
             BootstrapServers = nodes.Cluster.BootstrapServers,
@@ -129,5 +181,5 @@ public sealed class KnownGroupTests(TransactionTests.Nodes nodes) : IClassFixtur
             AutoOffsetReset = reset,
             EnablePartitionEof = true,
             FetchWaitMaxMs = 10,
-        }).SetLogHandler((_, _) => { }).Build();
+        }).SetLogHandler((_, _) => { });
 }

@@ -7,6 +7,7 @@ public static class ClientDefaults
     /// Whether a consumer without a valid offset may jump to the log end although its user has not asked for that.
     /// Milena's clients default to the log start, and report the gaps that they find.
     /// </summary>
+    /// <param name="softwareName">Null for a broker's own request.</param>
     public static bool MayResetToEnd(string? softwareName) =>
-        softwareName is not (null or "unknown" or "milena" or "milena-in-process");
+        softwareName is not (null or "milena" or "milena-in-process");
 }

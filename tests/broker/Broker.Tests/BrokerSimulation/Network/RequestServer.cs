@@ -60,6 +60,7 @@ internal sealed class RequestServer
         var client = new ClientConnection($"{_connectionCount}", ListenerName, "simulated", socket.Closed)
         {
             Time = Process.Clock,
+            SoftwareName = "milena",
         };
         var lastResponse = Task.CompletedTask;
         await foreach (var request in socket.Received.ReadAllAsync())

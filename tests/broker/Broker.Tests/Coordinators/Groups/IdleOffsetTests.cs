@@ -57,6 +57,7 @@ public sealed class IdleOffsetTests
     [Theory]
     [InlineData("apache-kafka-java", 0)]
     [InlineData("librdkafka", 0)]
+    [InlineData("unknown", 0)]
     [InlineData("milena", -1)]
     public void A_partition_without_a_commit_begins_at_its_start_unless_the_client_defaults_to_that(
         string software, long expectedOffset)

@@ -218,7 +218,7 @@ internal sealed class TestNode : IAsyncDisposable
 
     public static RequestContext CreateRequestContext(ApiKey key, short? version = null) =>
         new(
-            new ClientConnection("test", "PLAINTEXT", "memory", default),
+            new ClientConnection("test", "PLAINTEXT", "memory", default) { SoftwareName = "milena" },
             (short)key,
             version ?? ApiCatalog.Find((short)key)!.MaxVersion,
             1,
