@@ -11,6 +11,7 @@ using Milena.Protocol;
 using Milena.Replication;
 using Milena.Storage;
 using Header = System.Collections.Generic.KeyValuePair<string, byte[]?>;
+using WrittenLetters = System.Collections.Generic.HashSet<(string Topic, long Offset)>;
 
 namespace Milena.Broker.Sharing;
 
@@ -79,17 +80,21 @@ public sealed partial class DeadLetters(BrokerContext broker, BrokerRequests oth
     }
 
     /// <param name="letters">The dead letters, in order of offset.</param>
+    /// <param name="written">
+    /// The dead letters that each topic has already, which a retry does not write there again. This call adds to them.
+    /// </param>
     /// <returns>
     /// The offset below which all records are handled. A record is handled if it was written, if it is no longer in the
     /// log, or if the group has no dead-letter topic.
     /// </returns>
-    internal async Task<long> WriteAsync(SharePartitionId id, Replica source, IReadOnlyList<DeadLetter> letters)
+    internal async Task<long> WriteAsync(
+        SharePartitionId id, Replica source, IReadOnlyList<DeadLetter> letters, WrittenLetters written)
     {
         var hasAcls = broker.ReportAccess is not null;
         var targets = DeadLetterTarget.ListFor(broker.Image, id.Group, source.TopicPartition.Topic, hasAcls);
         foreach (var target in targets)
         {
-            var (writtenEndOffset, problem) = await WriteToTargetAsync(target, id, source, letters);
+            var (writtenEndOffset, problem) = await WriteToTargetAsync(target, id, source, letters, written);
             if (problem is not null)
             {
                 ReportFailure(id, source, letters, writtenEndOffset, target.Topic, problem);
@@ -107,7 +112,11 @@ public sealed partial class DeadLetters(BrokerContext broker, BrokerRequests oth
     }
 
     private async Task<(long WrittenEndOffset, string? Problem)> WriteToTargetAsync(
-        DeadLetterTarget target, SharePartitionId id, Replica source, IReadOnlyList<DeadLetter> letters)
+        DeadLetterTarget target,
+        SharePartitionId id,
+        Replica source,
+        IReadOnlyList<DeadLetter> letters,
+        WrittenLetters written)
     {
         var topicName = target.Topic;
         var writtenEndOffset = letters[0].First;
@@ -120,8 +129,10 @@ public sealed partial class DeadLetters(BrokerContext broker, BrokerRequests oth
         try
         {
             var placement = new KeyPlacement(broker.Image, new TopicPartition(topicName, 0));
-            var placed = ReadLetters(id, source, letters, target.CopiesRecords).Select(
-                letter => letter with { Partition = placement.FindRequiredPartition(letter.Key) ?? id.Partition });
+            var placed =
+                from letter in ReadLetters(id, source, letters, target.CopiesRecords)
+                where !written.Contains((topicName, letter.Offset))
+                select letter with { Partition = placement.FindRequiredPartition(letter.Key) ?? id.Partition };
             foreach (var batch in SplitIntoBatches(GetMaxMessageBytes(topicName), placed))
             {
                 problem = await SendBatchAsync(topicName, batch[0].Partition, BuildFittingBatch(topicName, batch));
@@ -130,6 +141,7 @@ public sealed partial class DeadLetters(BrokerContext broker, BrokerRequests oth
                     break;
                 }
 
+                written.UnionWith(batch.Select(letter => (topicName, letter.Offset)));
                 writtenEndOffset = batch[^1].Offset + 1;
             }
         }

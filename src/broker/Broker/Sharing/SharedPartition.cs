@@ -30,6 +30,9 @@ internal sealed partial class SharedPartition : IDisposable
     private readonly DeadLetters _deadLetters;
     private readonly ShareStateWriter _writer;
     private readonly ITimer _timer;
+
+    /// <summary>The dead letters written for records from the start offset on. Only the writer uses it.</summary>
+    private readonly HashSet<(string Topic, long Offset)> _writtenLetters = [];
     private SharePartition? _partition;
     private object? _limitsImage;
     private long? _damagedOffset;
@@ -407,7 +410,7 @@ internal sealed partial class SharedPartition : IDisposable
 
         if (letters.Count > 0)
         {
-            var writtenEndOffset = await _deadLetters.WriteAsync(Id, Replica, letters);
+            var writtenEndOffset = await _deadLetters.WriteAsync(Id, Replica, letters, _writtenLetters);
             lock (_gate)
             {
                 var now = NowMs;
@@ -423,6 +426,7 @@ internal sealed partial class SharedPartition : IDisposable
             // The record of a failed dead letter may have been accepted or deleted since, or has a new leader.
             var lastSettled = Error == ErrorCode.None ? _partition.StartOffset - 1 : long.MaxValue;
             _broker.DeadLetterFailures.ClearRange(Id, last: lastSettled);
+            _writtenLetters.RemoveWhere(letter => letter.Offset <= lastSettled);
             return _partition.TakeChanges();
         }
     }

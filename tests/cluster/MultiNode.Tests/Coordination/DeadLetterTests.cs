@@ -249,6 +249,32 @@ public sealed class DeadLetterTests : IAsyncLifetime
         Assert.Equal(["bad"], await ReadDeadLettersAsync(1));
     }
 
+    [Fact]
+    public async Task A_retry_for_the_default_topic_writes_no_second_letter_to_the_named_topic()
+    {
+        // With ACLs, both topics get a dead letter.
+        await using var cluster = new InProcessCluster(1);
+        var node = await cluster.StartAsync(1, more:
+        [
+            "--set", "authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer",
+            "--set", "allow.everyone.if.no.acl.found=true",
+            "--set", "offsets.topic.num.partitions=1", "--set", "share.coordinator.state.topic.num.partitions=1",
+        ]);
+        await _client.DisposeAsync();
+        _client = node.CreateClient();
+        Array.ForEach([Jobs, DeadLetterTopic, DefaultTopic], topic => cluster.CreateTopic(1, topic, 1));
+        await SetAsync(ConfigResource.Topic(DeadLetterTopic), "errors.deadletterqueue.group.enable", "true");
+        await SetAsync(ConfigResource.Topic(DefaultTopic), "max.message.bytes", "1");
+        await SetAsync(ConfigResource.Group(Jobs), "errors.deadletterqueue.topic.name", DeadLetterTopic);
+        await _client.SendAsync(Jobs, "key", "bad", cancellation: Cancellation);
+
+        await using var consumer = CreateConsumer();
+        await RejectAsync(consumer, [await consumer.NextAsync(Cancellation)]);
+        await RejectAsync(consumer, [await consumer.NextAsync(Cancellation)]);
+
+        Assert.Equal(1, node.Replicas.Find(new TopicPartition(DeadLetterTopic, 0))!.Log.LogEndOffset);
+    }
+
     private async Task ExhaustRecordAndLeaveAsync()
     {
         await _client.SendAsync(Jobs, "key", "bad", cancellation: Cancellation);
