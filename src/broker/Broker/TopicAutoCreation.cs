@@ -24,12 +24,28 @@ public sealed partial class TopicAutoCreation(BrokerContext broker)
     /// </summary>
     public bool Enabled => broker.Settings.GetBool("auto.create.topics.enable");
 
-    /// <returns>The result for each name: None if the topic now exists, otherwise the error.</returns>
+    /// <returns>
+    /// The result for each name: None if the topic now exists, otherwise the error. A name that is left to a mirror
+    /// gets an error that clients retry.
+    /// </returns>
     public async Task<IReadOnlyDictionary<string, ErrorCode>> CreateAsync(IEnumerable<string> names)
+    {
+        var mirrors = broker.Image.Mirrors;
+        var namesByIsReserved = names.Distinct().ToLookup(mirrors.ReservesName);
+        var results = namesByIsReserved.Contains(false) ? await RequestCreationAsync(namesByIsReserved[false]) : [];
+        foreach (var name in namesByIsReserved[true])
+        {
+            results[name] = ErrorCode.LeaderNotAvailable;
+        }
+
+        return results;
+    }
+
+    private async Task<Dictionary<string, ErrorCode>> RequestCreationAsync(IEnumerable<string> names)
     {
         var request = new CreateTopicsRequest
         {
-            Topics = [.. names.Distinct().Select(DefineTopic)],
+            Topics = [.. names.Select(DefineTopic)],
             TimeoutMs = (int)Timeout.TotalMilliseconds,
         };
         try

@@ -30,9 +30,22 @@ public sealed record MirrorsImage(
     public int FirstEpochOf(Guid topicId, int partition) =>
         FirstEpochs.TryGetValue(topicId, out var epochs) && partition < epochs.Length ? epochs[partition] : 0;
 
+    /// <summary>
+    /// Whether a mirror would copy a topic of this name, which a topic of this cluster would prevent. A mirror whose
+    /// topics are all cut over reserves nothing, because this cluster has then taken its source's place.
+    /// </summary>
+    public bool ReservesName(string topic) =>
+        ByName.Values.Any(mirror => mirror.Settings.TakesTopic(topic) && !IsCutOver(mirror));
+
     /// <summary>The topics of one mirror, by name.</summary>
     public IEnumerable<MirroredTopic> TopicsOf(string mirror) =>
         Topics.Values.Where(topic => topic.Mirror == mirror).OrderBy(topic => topic.Name, StringComparer.Ordinal);
+
+    private bool IsCutOver(MirrorImage mirror)
+    {
+        var topics = Topics.Values.Where(topic => topic.Mirror == mirror.Name);
+        return topics.Any() && !topics.Any(topic => topic.IsReadOnly);
+    }
 }
 
 public sealed record MirrorImage(string Name, MirrorSettings Settings, string SourceClusterId, bool IsPaused)

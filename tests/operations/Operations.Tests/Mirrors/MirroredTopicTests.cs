@@ -1,6 +1,9 @@
+using System.Globalization;
 using Milena.Client;
 using Milena.Model;
 using Milena.Operations.Mirrors;
+using Milena.Protocol;
+using Milena.Support;
 
 namespace Milena.Operations.Tests.Mirrors;
 
@@ -47,6 +50,30 @@ public sealed class MirroredTopicTests(TwoClusters clusters)
         Assert.Equal(["grown-a", "grown-b"], await TargetAdmin.StopMirrorAsync("grown", deleteTopics: true));
         Assert.DoesNotContain(
             await TargetAdmin.ListTopicsAsync(), listing => listing.Name.StartsWith("grown", StringComparison.Ordinal));
+    }
+
+    [Fact]
+    public async Task A_name_that_a_mirror_takes_is_not_created_automatically_until_all_topics_are_cut_over()
+    {
+        await Source.CreateTopicAsync("early-a", 1);
+        await clusters.StartAsync("early", "early-.*", ("topics.exclude", ".*-not"));
+        var address = clusters.Target.BootstrapServers.Split(':');
+        using var wire = new WireClient(address[0], int.Parse(address[1], CultureInfo.InvariantCulture));
+
+        Assert.Equal(ErrorCode.LeaderNotAvailable, RequestTopic("early-b"));
+        Assert.Equal(ErrorCode.None, RequestTopic("early-not"));
+        await Source.CreateTopicAsync("early-b", 1);
+        await clusters.Target.WhenReportedAsync("early", RoundKinds.Topics, status => status.Topics.Count == 2);
+
+        await clusters.SwitchAsync("early", "early-a", "early-b");
+        Assert.Equal(ErrorCode.None, RequestTopic("early-c"));
+        await TargetAdmin.StopMirrorAsync("early");
+
+        ErrorCode RequestTopic(string name)
+        {
+            var request = new MetadataRequest { AllowAutoTopicCreation = true, Topics = [new() { Name = name }] };
+            return ((MetadataResponse)wire.Ask(ApiKey.Metadata, 12, request)!).Topics[0].ErrorCode;
+        }
     }
 
     [Fact]
