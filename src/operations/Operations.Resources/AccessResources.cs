@@ -54,7 +54,7 @@ internal sealed class AccessResources(ResourceServers servers)
             var credentials = await Admin.DescribeScramUsersAsync(cancellation);
             foreach (var user in users)
             {
-                PlanUser(user, credentials.GetValueOrDefault(user.Name) ?? [], plan);
+                await PlanUserAsync(user, credentials.GetValueOrDefault(user.Name) ?? [], plan, cancellation);
             }
         }
 
@@ -192,7 +192,8 @@ internal sealed class AccessResources(ResourceServers servers)
     /// Brokers reveal no password, so a given one is always set. That includes mechanisms that the file does not name,
     /// with which an old password would stay valid.
     /// </remarks>
-    private void PlanUser(UserResource user, IReadOnlyList<ScramCredential> existing, ResourcePlan plan)
+    private async Task PlanUserAsync(
+        UserResource user, IReadOnlyList<ScramCredential> existing, ResourcePlan plan, CancellationToken cancellation)
     {
         List<ScramMechanism> missing = [.. user.Mechanisms.Except(existing.Select(credential => credential.Mechanism))];
         var isRenewal = missing.Count == 0;
@@ -222,8 +223,26 @@ internal sealed class AccessResources(ResourceServers servers)
                 }
             })
         {
-            IsSecretRenewal = isRenewal,
+            IsSecretRenewal = isRenewal && !await IsRotatedAsync(),
         });
+
+        async Task<bool> IsRotatedAsync()
+        {
+            if (plan.Options.IsPasswordRefused is not { } isRefused)
+            {
+                return false;
+            }
+
+            foreach (var credential in existing)
+            {
+                if (await isRefused(user.Name, credential.Mechanism, password, cancellation))
+                {
+                    return true;
+                }
+            }
+
+            return false;
+        }
     }
 
     private async Task PlanRulesAsync(

@@ -1,3 +1,5 @@
+using Milena.Client;
+
 namespace Milena.Operations.Resources;
 
 public enum ChangeAction
@@ -47,6 +49,10 @@ public delegate IReadOnlyList<string?> SqlDryRun(
 public delegate IReadOnlyList<string?> SqlTopicFinder(
     IReadOnlyDictionary<string, string> settings, IReadOnlyList<string> statements);
 
+/// <summary>Whether the brokers refuse a user's password. False if they accept it, or cannot be asked.</summary>
+public delegate Task<bool> PasswordTest(
+    string user, ScramMechanism mechanism, string password, CancellationToken cancellation);
+
 /// <param name="Prune">
 /// Whether to delete resources that are not in the file. Affects only the kinds that it lists.
 /// </param>
@@ -62,6 +68,9 @@ public sealed record PlanOptions(
 {
     /// <summary>If null, a plan that creates or replaces a stream or table cannot prune topics or subjects.</summary>
     public SqlTopicFinder? SqlTopics { get; init; }
+
+    /// <summary>If null, a rotated password cannot be told from the stored one.</summary>
+    public PasswordTest? IsPasswordRefused { get; init; }
 
     /// <summary>Whether pruning may delete topics that running groups use.</summary>
     public bool PrunesTopicsInUse { get; init; }

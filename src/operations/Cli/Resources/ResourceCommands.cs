@@ -343,6 +343,7 @@ internal static class ResourceCommands
                 session.Get(_prune), session.Get(_secrets), session.Get(_unchecked) ? null : DryRun.Run, login)
             {
                 SqlTopics = StatementTopics.Find,
+                IsPasswordRefused = new PasswordCheck(session).IsRefusedAsync,
                 PrunesTopicsInUse = session.Get(_pruneInUse),
             };
             using var connections = _services.Open(session);

@@ -164,7 +164,7 @@ public sealed class AuthenticatedClusterTests(ClosedCluster cluster) : IClassFix
     }
 
     [Fact]
-    public async Task Applying_a_rotated_password_ends_the_old_one_for_every_mechanism()
+    public async Task A_rotated_password_is_a_change_that_ends_the_old_one_for_every_mechanism()
     {
         var admin = cluster.Broker.Client.Admin;
         await admin.SetScramPasswordAsync("rotated", "old", ScramMechanism.Sha256);
@@ -176,7 +176,9 @@ public sealed class AuthenticatedClusterTests(ClosedCluster cluster) : IClassFix
             Environment.SetEnvironmentVariable("ROTATED_PASSWORD", "new");
             await File.WriteAllTextAsync(
                 file, "users: {rotated: {password: {env: ROTATED_PASSWORD}, mechanisms: [SCRAM-SHA-256]}}");
+            await RunAsSuperUserAsync(["plan", file, "--exit-code"], typed: null, expectedExitCode: 4);
             await RunAsSuperUserAsync("apply", file);
+            await RunAsSuperUserAsync("plan", file, "--exit-code");
         }
         finally
         {
@@ -226,14 +228,14 @@ public sealed class AuthenticatedClusterTests(ClosedCluster cluster) : IClassFix
     private Task RunAsSuperUserAsync(params string[] arguments) => RunAsSuperUserAsync(arguments, typed: null);
 
     /// <summary>Runs a command as the super user "broker", and waits for its changes to reach both nodes.</summary>
-    private async Task RunAsSuperUserAsync(string[] arguments, string? typed)
+    private async Task RunAsSuperUserAsync(string[] arguments, string? typed, int expectedExitCode = ExitCodes.Success)
     {
         await File.WriteAllTextAsync(
             _configFile,
             $"security.protocol=SASL_PLAINTEXT\nsasl.mechanism=SCRAM-SHA-512\nsasl.username=broker\nsasl.password={ClosedCluster.Password}\n");
         var run = await Run.OfAsync(
             [.. arguments, "--server", cluster.Broker.BootstrapServers, "--command-config", _configFile], typed);
-        Assert.True(run.ExitCode == ExitCodes.Success, run.Errors);
+        Assert.True(run.ExitCode == expectedExitCode, run.Errors);
         await cluster.Broker.WaitForMetadataAsync(Wait.Token());
     }
 }
