@@ -278,9 +278,10 @@ public sealed class SinkForkTests(ConnectInTest connect) : IClassFixture<Connect
 
     private async Task ForkAsync(string topic, int start)
     {
+        var epoch = (await connect.Client.Admin.ListOffsetsAsync(topic, OffsetSpec.Latest))[0].LeaderEpoch;
         await connect.Client.Admin.AlterConfigAsync(ConfigResource.Topic(topic), "milena.forks", $"1800000000:{start}");
         await Wait.UntilAsync(
-            async () => (await connect.Client.Admin.ListOffsetsAsync(topic, OffsetSpec.Latest))[0].LeaderEpoch > 0,
+            async () => (await connect.Client.Admin.ListOffsetsAsync(topic, OffsetSpec.Latest))[0].LeaderEpoch > epoch,
             () => "the leader has a new epoch");
     }
 
