@@ -26,6 +26,7 @@ public sealed class ReplicaHost : IDisposable
     /// <param name="recordTime">See <see cref="RecordTime"/>; null to use <paramref name="time"/>.</param>
     /// <param name="tierStore">The store to which sealed segments are copied; null without tiered storage.</param>
     /// <param name="repair">Null for the defaults.</param>
+    /// <param name="expiryTime">See <see cref="ExpiryTime"/>; null to use <see cref="RecordTime"/>.</param>
     public ReplicaHost(
         int brokerId,
         LogDirectories directories,
@@ -37,12 +38,14 @@ public sealed class ReplicaHost : IDisposable
         ILogger logger,
         TimeProvider? recordTime = null,
         ITierStore? tierStore = null,
-        RepairSettings? repair = null)
+        RepairSettings? repair = null,
+        TimeProvider? expiryTime = null)
     {
         LogDirectories = directories;
         _configs = configs;
         Time = time;
         RecordTime = recordTime ?? time;
+        ExpiryTime = expiryTime ?? RecordTime;
         _logger = logger;
         _startedAt = time.GetTimestamp();
         Settings = ReplicationSettings.From(configs);
@@ -87,7 +90,7 @@ public sealed class ReplicaHost : IDisposable
             var listingCheck = new TierListingCheck(Metadata, Repairs);
             Tiers = new TierMaintenance(
                 Directory, metadata, Contact, Repairs, listingCheck, tierStore, quotas, Settings.TierInterval, time,
-                RecordTime, logger);
+                RecordTime, ExpiryTime, logger);
             TieredEndCheck = new TieredEndCheck(Tiers, Metadata, Repairs, logger);
         }
 
@@ -128,9 +131,12 @@ public sealed class ReplicaHost : IDisposable
     public TimeProvider Time { get; }
 
     /// <summary>
-    /// The clock by which records and groups expire. It equals <see cref="Time"/>, except in tests that move it.
+    /// The clock by which records and groups age. It equals <see cref="Time"/>, except in tests that move it.
     /// </summary>
     public TimeProvider RecordTime { get; }
+
+    /// <inheritdoc cref="LogEnvironment.ExpiryTime"/>
+    public TimeProvider ExpiryTime { get; }
 
     public ControllerContact Contact { get; }
 

@@ -438,7 +438,7 @@ public sealed partial class Log : IDisposable
 
     /// <summary>Forgets producers that were silent for <c>producer.id.expiration.ms</c>.</summary>
     public void ExpireProducers() =>
-        _producers.States.Expire(Environment.NowMs, Settings.ProducerIdExpirationMs, Environment.MonotonicNow);
+        _producers.States.Expire(Environment.ExpiryNowMs, Settings.ProducerIdExpirationMs, Environment.MonotonicNow);
 
     // Reading
 

@@ -34,6 +34,11 @@ public sealed record LogEnvironment(IDisk Disk, TimeProvider Clock, Random Rando
 {
     public ILogger Logger { get; init; } = NullLogger.Instance;
 
+    /// <summary>
+    /// Decides what has expired, while <see cref="Clock"/> stamps. It may lag behind by any time. Only its date is read.
+    /// </summary>
+    public TimeProvider ExpiryTime { get => field ?? Clock; init; }
+
     public IThreadFactory Threads { get; init; } = SystemThreads.Instance;
 
     /// <summary>
@@ -55,6 +60,8 @@ public sealed record LogEnvironment(IDisk Disk, TimeProvider Clock, Random Rando
     public int MinLogsForVolumeFlush { get; init; } = LogDirectory.MinLogsForVolumeSync;
 
     internal long NowMs => Clock.GetUtcNow().ToUnixTimeMilliseconds();
+
+    internal long ExpiryNowMs => ExpiryTime.GetUtcNow().ToUnixTimeMilliseconds();
 
     internal TimeSpan MonotonicNow => Clock.GetElapsedTime(0);
 

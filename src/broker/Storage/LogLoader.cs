@@ -147,7 +147,7 @@ internal sealed partial class LogLoader(
         _producers.OnLogStart(logStartOffset);
         if (recovery.KnownEndOffset is null)
         {
-            _producers.Expire(environment.NowMs, settings.ProducerIdExpirationMs);
+            _producers.Expire(environment.ExpiryNowMs, settings.ProducerIdExpirationMs);
         }
 
         DeleteSnapshotsAbove(logEndOffset);

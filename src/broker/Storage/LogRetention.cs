@@ -34,11 +34,11 @@ internal sealed class LogRetention(
         var count = 0;
         segments.Change(() =>
         {
-            var now = folder.Environment.NowMs;
+            var now = folder.Environment.ExpiryNowMs;
             segments.DeleteFilesDue();
             foreach (var segment in segments.All)
             {
-                segment.LimitArrival(now);
+                segment.LimitArrival(folder.Environment.NowMs);
             }
 
             if (MustRollToExpire(now))

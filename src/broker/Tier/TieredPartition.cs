@@ -205,7 +205,7 @@ public sealed partial class TieredPartition
         }
 
         var settings = log.Settings;
-        var nowMs = _context.Time.GetUtcNow().ToUnixTimeMilliseconds();
+        var nowMs = _context.ExpiryTime.GetUtcNow().ToUnixTimeMilliseconds();
         ExpireMappedObjects(log, settings, nowMs);
         ExpireUnmappedObjects(log, settings, nowMs);
         ExpireGiveUpMarks();

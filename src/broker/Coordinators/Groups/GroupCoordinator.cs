@@ -60,6 +60,9 @@ public sealed class GroupCoordinator : ICoordinator
         _admin = new GroupAdmin(settings, _groups);
     }
 
+    /// <summary>Decides which offsets have expired; null to use the time of each call.</summary>
+    public TimeProvider? ExpiryTime { get; init; }
+
     /// <summary>The number of records of unknown types that the replay skipped.</summary>
     public long UnknownRecords { get; private set; }
 
@@ -193,7 +196,7 @@ public sealed class GroupCoordinator : ICoordinator
         var step = CreateStep(now, effects);
         if (timer.Kind == TimerKinds.Expiry)
         {
-            _expiry.ExpiryTimerFired(step);
+            _expiry.ExpiryTimerFired(step with { WallTime = ExpiryTime?.GetUtcNow() ?? now });
             return;
         }
 

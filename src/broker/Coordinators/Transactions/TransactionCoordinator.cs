@@ -43,6 +43,9 @@ public sealed class TransactionCoordinator : ICoordinator
         _admin = new TransactionAdmin(_transactions);
     }
 
+    /// <summary>Decides which transactional ids have expired; null to use the time of each call.</summary>
+    public TimeProvider? ExpiryTime { get; init; }
+
     /// <summary>The number of unreadable records that the replay skipped.</summary>
     public long MalformedRecords { get; private set; }
 
@@ -132,7 +135,7 @@ public sealed class TransactionCoordinator : ICoordinator
         }
         else if (timer == TransactionTimers.Expiry)
         {
-            RemoveExpiredTransactionalIds(step);
+            RemoveExpiredTransactionalIds(step with { WallTime = ExpiryTime?.GetUtcNow() ?? now });
         }
         else if (_transactions.TryGetValue(timer.Owner, out var transaction))
         {

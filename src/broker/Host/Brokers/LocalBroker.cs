@@ -86,7 +86,8 @@ public sealed class LocalBroker : IClusterAccess, IOwnBroker
             logs.CreateLogger("Milena.Replication"),
             recordTime,
             configuration.Tier?.Open(),
-            configuration.Repair)
+            configuration.Repair,
+            bootstrap.Directories.Environment.ExpiryTime)
         {
             IsNodeReachable = broker => new Presence(Cluster.Get(System)).IsReachable(broker),
         };
@@ -242,6 +243,7 @@ public sealed class LocalBroker : IClusterAccess, IOwnBroker
             new ReplicationService(System, Replicas),
             new RegistrationService(_bootstrap, ports, Metadata, _lifecycle, _terminator),
             new PartitionLogsService(_bootstrap, logDirectories, broker, node.Log),
+            new ClockComparisonService(_bootstrap, Metadata, node.Time, node.Log),
             CreateTierStoreService(node),
             CreateTierDeletionsService(node),
             new GroupCoordinatorsService(System, kafka, Replicas, Metadata, coordinators, shares),

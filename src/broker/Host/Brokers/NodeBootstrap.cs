@@ -81,14 +81,18 @@ internal sealed record NodeBootstrap(
             using var locks = DirectoryLocks.Take(DataDirectories.AllPathsOf(configuration));
             var quorumHost = (configuration.QuorumListen ?? configuration.ClusterListen).Host;
             var quorumEndpoint = new QuorumEndpoint(VoterList.EndpointName, quorumHost, (ushort)transport.Port);
-            var self = new LocalNodeIdentity(configuration.NodeId, quorumEndpoint);
+            var self = new LocalNodeIdentity(configuration.NodeId, quorumEndpoint, new ExpiryClock(time, logger));
             system.ActorOf(HandshakeActor.Props(self), HandshakeActor.Name);
             var bootstrap = new ClusterBootstrap(
                 system, configuration, self, claims, DataDirectories.MetadataPathOf(configuration), knownClusterId,
                 PhysicalDisk.Instance, time, logger);
             var identity = await bootstrap.FindAsync(stopping);
             configuration = configuration.WithNodeId(identity.NodeId);
-            var directories = DataDirectories.Open(configuration, identity.ClusterId, locks, logs, recordTime);
+
+            // A test's clock is the same for all nodes, and jumps on purpose.
+            var expiryTime = recordTime == time ? self.Clock : recordTime;
+            var directories =
+                DataDirectories.Open(configuration, identity.ClusterId, locks, logs, recordTime, expiryTime);
             backups.Save();
             return new NodeBootstrap(
                 configuration, system, transport, self, identity, directories, knownClusterId is null)

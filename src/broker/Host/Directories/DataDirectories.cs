@@ -110,7 +110,8 @@ public sealed class DataDirectories : IDisposable
         string clusterId,
         DirectoryLocks locks,
         ILoggerFactory loggers,
-        TimeProvider time)
+        TimeProvider time,
+        TimeProvider expiryTime)
     {
         // Delete the ballast files, because log recovery may need their space. The first disk check recreates them.
         var ballast = new Ballast(loggers.CreateLogger(NodeLog.Category));
@@ -122,6 +123,7 @@ public sealed class DataDirectories : IDisposable
         var logs = new LogDirectories();
         var environment = new LogEnvironment(PhysicalDisk.Instance, time, new Random(), logs)
         {
+            ExpiryTime = expiryTime,
             Logger = loggers.CreateLogger("Milena.Storage"),
             RunInBackground = action => _ = logs.RunInBackgroundAsync(action),
             CachedBytes = configuration.Limits.CachedBytes,

@@ -7,7 +7,7 @@ using Milena.Protocol;
 namespace Milena.Host.Membership;
 
 /// <summary>The identity that this node reports to others, filled in during startup. Thread-safe.</summary>
-public sealed class LocalNodeIdentity(int nodeId, QuorumEndpoint quorum)
+public sealed class LocalNodeIdentity(int nodeId, QuorumEndpoint quorum, ExpiryClock clock)
 {
     /// <summary>How long the controller may take to give another node an id.</summary>
     public static readonly TimeSpan IdTimeout = TimeSpan.FromSeconds(3);
@@ -20,6 +20,8 @@ public sealed class LocalNodeIdentity(int nodeId, QuorumEndpoint quorum)
     private sealed record Membership(int NodeId, string ClusterId, Guid DirectoryId, VoterSet FirstVoters, string Join);
 
     public QuorumEndpoint Quorum { get; } = quorum;
+
+    public ExpiryClock Clock { get; } = clock;
 
     /// <summary>Records that this node has a metadata directory, but belongs to no cluster yet.</summary>
     /// <param name="join">As <see cref="HandshakeResponse.Join"/>.</param>
@@ -80,6 +82,7 @@ public sealed class LocalNodeIdentity(int nodeId, QuorumEndpoint quorum)
             membership.FirstVoters,
             membership.Join,
             _wouldVote?.Invoke() ?? false,
-            GivesIds: true);
+            GivesIds: true,
+            Clock.SteadyTime);
     }
 }

@@ -31,6 +31,7 @@ public sealed record HandshakeRequest(string Asker);
 /// <param name="GivesIds">
 /// Whether the node's version supports automatic node ids. Such versions also avoid cluster ids that start with a dash.
 /// </param>
+/// <param name="Time">The node's <see cref="ExpiryClock.SteadyTime"/>; null if its version does not send it.</param>
 public sealed record HandshakeResponse(
     int NodeId,
     Guid DirectoryId,
@@ -42,7 +43,8 @@ public sealed record HandshakeResponse(
     VoterSet FirstVoters,
     string Join = "",
     bool WouldVote = false,
-    bool GivesIds = false);
+    bool GivesIds = false,
+    DateTimeOffset? Time = null);
 
 /// <summary>
 /// Asks a node of a cluster to get a node id from its controller. Only for nodes with
@@ -73,6 +75,7 @@ public sealed class NodeMessageSerializer(ExtendedActorSystem system) : Serializ
         KnowsAsker = 2,
         WouldVote = 4,
         GivesIds = 8,
+        HasTime = 16,
     }
 
     public override int Identifier => 53_002;
@@ -148,6 +151,11 @@ public sealed class NodeMessageSerializer(ExtendedActorSystem system) : Serializ
         {
             writer.WriteUuid(response.DirectoryId);
         }
+
+        if (response.Time is { } time)
+        {
+            writer.WriteInt64(time.ToUnixTimeMilliseconds());
+        }
     }
 
     private static HandshakeFlags EncodeFlags(HandshakeResponse response)
@@ -171,6 +179,11 @@ public sealed class NodeMessageSerializer(ExtendedActorSystem system) : Serializ
         if (response.GivesIds)
         {
             flags |= HandshakeFlags.GivesIds;
+        }
+
+        if (response.Time is not null)
+        {
+            flags |= HandshakeFlags.HasTime;
         }
 
         return flags;
@@ -199,6 +212,12 @@ public sealed class NodeMessageSerializer(ExtendedActorSystem system) : Serializ
             directoryId = reader.ReadUuid();
         }
 
+        DateTimeOffset? time = null;
+        if (flags.HasFlag(HandshakeFlags.HasTime))
+        {
+            time = DateTimeOffset.FromUnixTimeMilliseconds(reader.ReadInt64());
+        }
+
         if (voters is null)
         {
             return null;
@@ -215,7 +234,8 @@ public sealed class NodeMessageSerializer(ExtendedActorSystem system) : Serializ
             voters,
             join,
             flags.HasFlag(HandshakeFlags.WouldVote),
-            flags.HasFlag(HandshakeFlags.GivesIds));
+            flags.HasFlag(HandshakeFlags.GivesIds),
+            time);
     }
 }
 

@@ -46,7 +46,10 @@ internal sealed class GroupCoordinatorsService(
         var codec = (CompressionCodec)settings.GetInt("offsets.topic.compression.codec");
         return new CoordinatorActor.Kind(
             TopicNames.ConsumerOffsets,
-            () => new GroupCoordinator(groupSettings, NewMemberId, () => metadata.Current),
+            () => new GroupCoordinator(groupSettings, NewMemberId, () => metadata.Current)
+            {
+                ExpiryTime = replicas.ExpiryTime,
+            },
             codec,
             replicas.Contact,
             replicas.RecordTime)

@@ -37,7 +37,7 @@ internal sealed class TransactionCoordinatorsService(
             replicas.BrokerId, metadata, new MarkerWriter(replicas, coordinators), _requests, replicas.Time, log);
         var kind = new CoordinatorActor.Kind(
             TopicNames.TransactionState,
-            () => new TransactionCoordinator(transactionSettings),
+            () => new TransactionCoordinator(transactionSettings) { ExpiryTime = replicas.ExpiryTime },
             CompressionCodec.None,
             replicas.Contact,
             replicas.RecordTime)

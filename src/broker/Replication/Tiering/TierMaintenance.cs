@@ -59,7 +59,8 @@ public sealed class TierMaintenance : IDisposable
     private Task _running = Task.CompletedTask;
 
     /// <param name="store">Disposed with this object.</param>
-    /// <param name="recordTime">The clock by which records expire.</param>
+    /// <param name="recordTime">The clock by which records age.</param>
+    /// <param name="expiryTime">Decides what has expired.</param>
     internal TierMaintenance(
         ReplicaDirectory replicas,
         MetadataStore metadata,
@@ -71,6 +72,7 @@ public sealed class TierMaintenance : IDisposable
         TimeSpan interval,
         TimeProvider time,
         TimeProvider recordTime,
+        TimeProvider expiryTime,
         ILogger logger)
     {
         _replicas = replicas;
@@ -85,6 +87,7 @@ public sealed class TierMaintenance : IDisposable
         _context = new TierContext(_store, new TierCache(CacheBytes, time, logger), recordTime, logger)
         {
             TrafficOf = topic => _traffic.GetOrAdd(topic, _ => new TierTraffic(Traffic)),
+            ExpiryTime = expiryTime,
             CopyLimit = quotas.Copies,
             ReadLimit = quotas.Reads,
         };

@@ -27,6 +27,9 @@ internal sealed class BatchCleaner(
         ? long.MaxValue
         : nowMs + deleteRetentionMs;
 
+    /// <summary>Delete horizons up to this time have passed.</summary>
+    public required long ExpiryNowMs { get; init; }
+
     /// <summary>Whether tombstones never expire. Markers and <see cref="RetiredKeys"/> still do.</summary>
     public bool KeepsTombstones { get; init; }
 
@@ -89,7 +92,7 @@ internal sealed class BatchCleaner(
     }
 
     private bool CanPurge(in RecordBatchHeader header) =>
-        header.HasDeleteHorizon && nowMs >= header.BaseTimestamp && header.LastOffset < purgesBelow;
+        header.HasDeleteHorizon && ExpiryNowMs >= header.BaseTimestamp && header.LastOffset < purgesBelow;
 
     private ReadOnlySpan<byte> CleanMarker(
         scoped in RecordBatchHeader header,

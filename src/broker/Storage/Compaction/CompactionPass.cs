@@ -68,6 +68,7 @@ internal sealed class CompactionPass(
             log.PurgedOffset)
         {
             KeepsTombstones = log.Settings.KeyIndex,
+            ExpiryNowMs = log.Environment.ExpiryNowMs,
         };
         ReadOnlySpan<Segment> remaining = log.Segments.SealedBelow(compactedEnd);
         while (remaining.Length > 0)

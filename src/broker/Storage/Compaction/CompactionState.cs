@@ -60,7 +60,7 @@ internal sealed class CompactionState(
         }
 
         var allSegments = segments.All;
-        var now = folder.Environment.NowMs;
+        var now = folder.Environment.ExpiryNowMs;
         var dirtyFrom = Math.Max(CleanedOffset, offsets.Start);
         var lastStable = offsets.LastStable(offsets.HighWatermark);
         var dirtyUntil = allSegments[^1].BaseOffset;

@@ -38,6 +38,13 @@ public sealed class NodeMessageSerializerTests() : TestKit(QuietSystem.LongTimeo
             new HandshakeResponse(
                 -1, Directory, "", Quorum, IsMember: false, KnowsAsker: false, LeaderId: -1, VoterSet.Empty,
                 GivesIds: true));
+        AssertBytes(
+            "na",
+            "000000070102030405060708090A0B0C0D0E0F10000000016800000FD610FFFFFFFF0000000400000100" + "0000"
+                + "00000000000003E8",
+            new HandshakeResponse(
+                7, Directory, "", Quorum, IsMember: false, KnowsAsker: false, LeaderId: -1, VoterSet.Empty,
+                Time: DateTimeOffset.FromUnixTimeSeconds(1)));
         AssertBytes("iq", "0102030405060708090A0B0C0D0E0F10", new NodeIdRequest(Directory));
         AssertBytes("ia", "000003E9", new NodeIdResponse(1001));
     }

@@ -2,6 +2,7 @@ using Akka.Actor;
 using Akka.Cluster;
 using Akka.Remote;
 using Microsoft.Extensions.Time.Testing;
+using Microsoft.Extensions.Logging.Abstractions;
 using Milena.Host.Configuration;
 using Milena.Host.Membership;
 using Milena.Metadata.Controller;
@@ -49,7 +50,7 @@ public sealed class SplitClusterTests : IAsyncLifetime
         await leader.WhenUpAsync(follower);
         Assert.False((await follower.WhenAsync(state => state.HasUp(follower))).HasUp(leader));
 
-        var self = new LocalNodeIdentity(Leader, new QuorumEndpoint("CONTROLLER", "127.0.0.1", 1));
+        var self = CreateLeaderIdentity();
         self.Knows(() => FollowerStatus, () => true, new ControllerClient());
         _leader.ActorOf(HandshakeActor.Props(self), HandshakeActor.Name);
         StartMembershipActor(FollowerStatus, (Leader, _leader));
@@ -91,7 +92,7 @@ public sealed class SplitClusterTests : IAsyncLifetime
     public void A_fenced_node_restarts_when_a_single_node_has_quarantined_it()
     {
         _leader.ActorOf(
-            HandshakeActor.Props(new LocalNodeIdentity(Leader, new QuorumEndpoint("CONTROLLER", "127.0.0.1", 1))),
+            HandshakeActor.Props(CreateLeaderIdentity()),
             HandshakeActor.Name);
         QuarantineFollower(_third);
         StartMembershipActor(FollowerStatus, (Leader, _leader), (Third, _third), (Follower, _follower));
@@ -141,7 +142,7 @@ public sealed class SplitClusterTests : IAsyncLifetime
         dead.Join(self.SelfAddress);
         await self.WhenUpAsync(dead);
         var handshakes = _leader.ActorOf(
-            HandshakeActor.Props(new LocalNodeIdentity(Leader, new QuorumEndpoint("CONTROLLER", "127.0.0.1", 1))));
+            HandshakeActor.Props(CreateLeaderIdentity()));
         _leader.ActorOf(Props.Create(() => new DropsEveryFourth(handshakes)), HandshakeActor.Name);
         StartMembershipActor(FollowerStatus, (Leader, _leader), (Third, _third));
         ShutDownTransport(_third);
@@ -279,4 +280,9 @@ public sealed class SplitClusterTests : IAsyncLifetime
             }
         });
     }
+
+    private static LocalNodeIdentity CreateLeaderIdentity() => new(
+        Leader,
+        new QuorumEndpoint("CONTROLLER", "127.0.0.1", 1),
+        new ExpiryClock(TimeProvider.System, NullLogger.Instance));
 }
