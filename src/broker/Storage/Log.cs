@@ -528,6 +528,11 @@ public sealed partial class Log : IDisposable
         ReadOnlySpan<byte> batch, in RecordBatchHeader header, long fromOffset, long timestampMs) =>
         TimestampSearch.FindInBatch(batch, header, fromOffset, timestampMs);
 
+    /// <summary>A batch's record with the largest timestamp from an offset on.</summary>
+    public static TimestampOffset FindLatestInBatch(
+        ReadOnlySpan<byte> batch, in RecordBatchHeader header, long fromOffset) =>
+        TimestampSearch.FindLatestInBatch(batch, header, fromOffset);
+
     // Flushing
 
     /// <summary>The offset below which records and indexes are durable.</summary>

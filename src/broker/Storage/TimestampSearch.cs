@@ -267,6 +267,10 @@ internal sealed class TimestampSearch(
         ReadOnlySpan<byte> batch, in RecordBatchHeader header, long fromOffset, long timestampMs) =>
         SearchBatch(FindFirstRecord, batch, header, fromOffset, timestampMs);
 
+    public static TimestampOffset FindLatestInBatch(
+        ReadOnlySpan<byte> batch, in RecordBatchHeader header, long fromOffset) =>
+        SearchBatch(FindLatestRecord, batch, header, fromOffset, header.MaxTimestamp);
+
     private static TimestampOffset SearchBatch(
         RecordChoice findRecord,
         ReadOnlySpan<byte> batch,

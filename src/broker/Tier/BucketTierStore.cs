@@ -18,7 +18,7 @@ public sealed class BucketTierStore(Bucket bucket) : ITierStore
         string prefix, Action responded, CancellationToken cancellation)
     {
         var listedObjects = await bucket.ListAsync(prefix, responded, cancellation).ConfigureAwait(false);
-        return [.. listedObjects.Select(listedObject => new StoredObject(listedObject.Name, listedObject.Size))];
+        return [.. listedObjects.Select(listed => new StoredObject(listed.Name, listed.Size, listed.Written))];
     }
 
     public Task DeleteAsync(string name, CancellationToken cancellation) => bucket.DeleteAsync(name, cancellation);

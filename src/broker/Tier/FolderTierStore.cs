@@ -87,7 +87,7 @@ public sealed class FolderTierStore(string root) : ITierStore
     private StoredObject ToStoredObject(FileInfo file)
     {
         var name = Path.GetRelativePath(_root, file.FullName).Replace('\\', '/');
-        return new StoredObject(name, file.Length);
+        return new StoredObject(name, file.Length, file.LastWriteTimeUtc);
     }
 
     private void DeleteObject(string name)

@@ -30,4 +30,5 @@ public interface ITierStore : IDisposable
 }
 
 /// <summary>An object as a store lists it.</summary>
-public readonly record struct StoredObject(string Name, long Size);
+/// <param name="Written">By the store's clock.</param>
+public readonly record struct StoredObject(string Name, long Size, DateTimeOffset Written);

@@ -46,20 +46,16 @@ public sealed class TierMap
             .ThenBy(tierObject => tierObject.Timestamp);
         foreach (var tierObject in oldestLeaderFirst)
         {
-            var from = FindFirstUndeletedOffset(tierObject, starts);
-            if (from < tierObject.End)
-            {
-                OverlayPart(parts, new TierPart(from, tierObject.End, tierObject));
-            }
+            OverlayObject(parts, tierObject, starts);
         }
 
         return new TierMap([.. parts]);
     }
 
-    public TierMap With(TierObject added)
+    public TierMap With(TierObject added, params IReadOnlyList<TierStart> starts)
     {
         var parts = _parts.ToList();
-        OverlayPart(parts, new TierPart(added.Start, added.End, added));
+        OverlayObject(parts, added, starts);
         return new TierMap([.. parts]);
     }
 
@@ -92,6 +88,15 @@ public sealed class TierMap
         var startOffset = FindContiguousStartOffset(localStart);
         var cutOffParts = FindFirstPartEndingAfter(_parts, startOffset);
         return cutOffParts > 0 ? (_parts[cutOffParts - 1].To, startOffset) : null;
+    }
+
+    private static void OverlayObject(List<TierPart> parts, TierObject added, IReadOnlyList<TierStart> starts)
+    {
+        var from = FindFirstUndeletedOffset(added, starts);
+        if (from < added.End)
+        {
+            OverlayPart(parts, new TierPart(from, added.End, added));
+        }
     }
 
     private static long FindFirstUndeletedOffset(TierObject tierObject, IReadOnlyList<TierStart> starts)

@@ -111,7 +111,46 @@ public sealed partial class TieredPartition
         return TimestampOffset.None;
     }
 
-    /// <summary>The largest timestamp of the records below the start of the local log; -1 if there are none.</summary>
+    /// <summary>
+    /// The first record with the largest timestamp in the store, if that is at least <paramref name="minTimestampMs"/>
+    /// and the record lies below the start of the local log.
+    /// </summary>
+    public async Task<TimestampOffset> FindLatestAsync(
+        long minTimestampMs, long localStart, CancellationToken cancellation)
+    {
+        // The timestamps of objects and chunks are only upper bounds, because they include deleted records.
+        var largestMs = minTimestampMs - 1;
+        foreach (var part in GetReadableParts(localStart).OrderByDescending(part => part.Object.Timestamp))
+        {
+            if (part.Object.Timestamp <= largestMs)
+            {
+                break;
+            }
+
+            var index = await ReadIndexAsync(part.Object, cancellation).ConfigureAwait(false);
+            var chunks = index.Chunks.Skip(index.Find(part.From)).TakeWhile(chunk => chunk.FirstOffset < part.To);
+            foreach (var chunk in chunks.OrderByDescending(chunk => chunk.Timestamp))
+            {
+                if (chunk.Timestamp <= largestMs)
+                {
+                    break;
+                }
+
+                var bytes =
+                    await ReadChunkAsync(part.Object.RecordsName(_folder), chunk, cancellation).ConfigureAwait(false);
+                largestMs = Math.Max(largestMs, FindLargestTimestamp(bytes, part));
+            }
+        }
+
+        if (largestMs < minTimestampMs)
+        {
+            return TimestampOffset.None;
+        }
+
+        return await FindByTimestampAsync(largestMs, localStart, cancellation).ConfigureAwait(false);
+    }
+
+    /// <summary>No record below the start of the local log has a larger timestamp; -1 if there are none.</summary>
     public long LatestTimestamp(long localStart) =>
         GetReadableParts(localStart).Select(part => part.Object.Timestamp).DefaultIfEmpty(-1).Max();
 
@@ -121,6 +160,25 @@ public sealed partial class TieredPartition
         var map = Map;
         var start = map.FindContiguousStartOffset(localStart);
         return map.Parts.Where(part => part.From >= start && part.From < localStart);
+    }
+
+    private static long FindLargestTimestamp(ReadOnlySpan<byte> batches, TierPart part)
+    {
+        var largestMs = -1L;
+        while (RecordBatchHeader.TryRead(batches, out var header) == ErrorCode.None && header.BaseOffset < part.To)
+        {
+            if (header.MaxTimestamp > largestMs && header.LastOffset >= part.From && header.RecordCount > 0)
+            {
+                var timestampMs = header.BaseOffset >= part.From
+                    ? header.MaxTimestamp
+                    : Log.FindLatestInBatch(batches[..header.SizeInBytes], header, part.From).TimestampMs;
+                largestMs = Math.Max(largestMs, timestampMs);
+            }
+
+            batches = batches[header.SizeInBytes..];
+        }
+
+        return largestMs;
     }
 
     private static TimestampOffset FindTimestampInBatches(ReadOnlySpan<byte> batches, long fromOffset, long timestampMs)

@@ -105,7 +105,6 @@ public sealed partial class TieredPartition
     }
 
     /// <summary>Marks the records below an offset as deleted, for everyone who lists the store from now on.</summary>
-    /// <param name="start">The local log must already start at its offset or above.</param>
     public static Task WriteStartMarkAsync(
         TierContext context, Guid topicId, int partition, TierStart start, CancellationToken cancellation) =>
         context.Store.PutAsync(
@@ -189,7 +188,7 @@ public sealed partial class TieredPartition
         }
 
         _traffic.RecordCopy(slice.Length);
-        Volatile.Write(ref _map, Map.With(tierObject));
+        Volatile.Write(ref _map, Map.With(tierObject, _startMarks));
         Volatile.Write(ref _copiedTo, end);
         TierEvents.Copied(_context.Logger, log.TopicPartition, start, end);
         return true;
@@ -246,11 +245,7 @@ public sealed partial class TieredPartition
     /// <summary>Comes before the object, so that no leader finds the object without its mark.</summary>
     private async Task WriteArrivalMarkAsync(TierObject tierObject, long arrivalMs, CancellationToken cancellation)
     {
-        if (_arrivals.AddIfLate(tierObject, arrivalMs) is not { } name)
-        {
-            return;
-        }
-
+        var name = _arrivals.Add(tierObject, arrivalMs);
         if (!_unmappedNames.Contains(name))
         {
             _unmappedNames.Add(name);

@@ -17,6 +17,7 @@ public sealed class DeleteRecordsHandler(BrokerContext broker) : ApiHandler<Dele
     ApiKey.DeleteRecords, new(0, 2), [new(Operation.Delete, ResourceType.Topic)])
 {
     private const long UnknownOffset = -1;
+    private const long UpToHighWatermark = -1;
 
     private readonly LogSettingsSource _settings = new(broker.Metadata, broker.Configs);
 
@@ -136,12 +137,12 @@ public sealed class DeleteRecordsHandler(BrokerContext broker) : ApiHandler<Dele
     {
         bool ShouldWaitFor(int brokerId) => IsReplicaAvailable(replica.TopicPartition, brokerId);
         var leaderEpoch = replica.Leadership.Epoch;
-        var reply = new TaskCompletionSource<(ErrorCode Error, long LogStartOffset)>(
-            TaskCreationOptions.RunContinuationsAsynchronously);
-        replica.Actor.Tell(new ReplicaActor.MoveLogStart(offset, reply), ActorRefs.NoSender);
+        var isTiered = replica.Log.Settings.RemoteStorageEnable;
         try
         {
-            var (error, start) = await reply.Task.WaitAsync(timeouts.Local);
+            var (error, start) = isTiered
+                ? await DeleteInStoreAndOnLeaderAsync(replica, offset, leaderEpoch, timeouts)
+                : await DeleteOnLeaderAsync(replica, offset, timeouts);
             if (error != ErrorCode.None)
             {
                 return (error, start);
@@ -155,14 +156,9 @@ public sealed class DeleteRecordsHandler(BrokerContext broker) : ApiHandler<Dele
                 return (ErrorCode.NotLeaderOrFollower, UnknownOffset);
             }
 
-            if (!replica.Log.Settings.RemoteStorageEnable)
-            {
-                return (ErrorCode.None, replica.LowWatermark(ShouldWaitFor));
-            }
-
-            // Delete from the tiered storage last. By now no possible future leader has the records, so none can upload
-            // them again.
-            return await DeleteFromTierAsync(replica, targetOffset, leaderEpoch, timeouts.Store);
+            var lowWatermark = isTiered ? replica.StartOffset : replica.LowWatermark(ShouldWaitFor);
+            var hasLostListing = isTiered && lowWatermark < 0;
+            return hasLostListing ? (ErrorCode.NotLeaderOrFollower, UnknownOffset) : (ErrorCode.None, lowWatermark);
         }
         catch (TierStoreException)
         {
@@ -171,29 +167,38 @@ public sealed class DeleteRecordsHandler(BrokerContext broker) : ApiHandler<Dele
         }
         catch (OperationCanceledException)
         {
-            var lowWatermark = replica.Log.Settings.RemoteStorageEnable
-                ? UnknownOffset
-                : replica.LowWatermark(ShouldWaitFor);
-            return (ErrorCode.RequestTimedOut, lowWatermark);
+            return (ErrorCode.RequestTimedOut, isTiered ? UnknownOffset : replica.LowWatermark(ShouldWaitFor));
         }
     }
 
-    private async Task<(ErrorCode Error, long LowWatermark)> DeleteFromTierAsync(
-        Replica replica, long targetOffset, int leaderEpoch, CancellationToken cancellationToken)
+    private static Task<(ErrorCode Error, long LogStartOffset)> DeleteOnLeaderAsync(
+        Replica replica, long offset, Timeouts timeouts)
     {
-        if (broker.Replicas.Tiers is not { } tiers)
+        var reply = new TaskCompletionSource<(ErrorCode Error, long LogStartOffset)>(
+            TaskCreationOptions.RunContinuationsAsynchronously);
+        replica.Actor.Tell(new ReplicaActor.MoveLogStart(offset, reply), ActorRefs.NoSender);
+        return reply.Task.WaitAsync(timeouts.Local);
+    }
+
+    /// <summary>The store comes first, so that no later leader finds records there which the logs have deleted.</summary>
+    private async Task<(ErrorCode Error, long LogStartOffset)> DeleteInStoreAndOnLeaderAsync(
+        Replica replica, long offset, int leaderEpoch, Timeouts timeouts)
+    {
+        var targetOffset = offset == UpToHighWatermark ? replica.HighWatermark : offset;
+        if (targetOffset < 0 || targetOffset > replica.HighWatermark)
+        {
+            return (ErrorCode.OffsetOutOfRange, UnknownOffset);
+        }
+
+        if (broker.Replicas.Tiers is not { } tiers
+            || await tiers.MarkDeletedAsync(replica, targetOffset, leaderEpoch, timeouts.Store) is not { } mark)
         {
             return (ErrorCode.NotLeaderOrFollower, UnknownOffset);
         }
 
-        var isDeleted = await tiers.DeleteBelowAsync(replica, targetOffset, leaderEpoch, cancellationToken);
-        var startOffset = isDeleted ? replica.StartOffset : UnknownOffset;
-        if (startOffset < 0)
-        {
-            return (ErrorCode.NotLeaderOrFollower, UnknownOffset);
-        }
-
-        return (ErrorCode.None, startOffset);
+        var result = await DeleteOnLeaderAsync(replica, targetOffset, timeouts);
+        var isLeader = await tiers.ApplyMarkAsync(replica, mark, leaderEpoch, timeouts.Store);
+        return isLeader ? result : (ErrorCode.NotLeaderOrFollower, UnknownOffset);
     }
 
     /// <summary>Whether the broker is unfenced, and the log directory of its replica is online.</summary>

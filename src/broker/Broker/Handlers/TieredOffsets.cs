@@ -84,16 +84,8 @@ internal sealed partial class TieredOffsets(BrokerContext broker)
                 return true;
         }
 
-        var targetTimestamp = timestamp;
-        if (timestamp == ListOffsetsHandler.MaxTimestamp)
-        {
-            targetTimestamp = tier.LatestTimestamp(localStart);
-            if (targetTimestamp < 0 || targetTimestamp < response.Timestamp)
-            {
-                return true;
-            }
-        }
-
+        var wantsLatest = timestamp == ListOffsetsHandler.MaxTimestamp;
+        var targetTimestamp = wantsLatest ? Math.Max(0, response.Timestamp) : timestamp;
         if (tier.LatestTimestamp(localStart) < targetTimestamp)
         {
             // The wanted timestamp is newer than all tiered records.
@@ -110,8 +102,10 @@ internal sealed partial class TieredOffsets(BrokerContext broker)
             await LookupSlots.WaitAsync(cancellationToken);
             try
             {
-                if (await tier.FindByTimestampAsync(targetTimestamp, localStart, cancellationToken)
-                    is { IsFound: true } found)
+                var found = wantsLatest
+                    ? await tier.FindLatestAsync(targetTimestamp, localStart, cancellationToken)
+                    : await tier.FindByTimestampAsync(targetTimestamp, localStart, cancellationToken);
+                if (found.IsFound)
                 {
                     response.Offset = found.Offset;
                     response.Timestamp = found.TimestampMs;

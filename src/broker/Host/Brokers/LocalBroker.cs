@@ -340,8 +340,7 @@ public sealed class LocalBroker : IClusterAccess, IOwnBroker
         }
 
         var directories = _bootstrap.Directories;
-        return new TierDeletionsService(
-            directories.Environment.Disk, directories.Metadata.FullPath, tiers, Metadata, node.Log);
+        return new TierDeletionsService(directories.Environment.Disk, directories.Metadata.FullPath, tiers, node.Log);
     }
 
     private BrokerContext CreateBrokerContext(NodeContext node, MirrorFollowers mirroring)

@@ -1,6 +1,5 @@
 using System.Text;
 using Microsoft.Extensions.Logging;
-using Milena.Metadata.Image;
 using Milena.Platform;
 using Milena.Replication;
 using Milena.Storage;
@@ -16,8 +15,8 @@ namespace Milena.Host.Services;
 /// to metadata that was lost.
 /// </remarks>
 /// <param name="directory">The metadata directory, which holds the file because it is always available.</param>
-internal sealed partial class TierDeletionsService(
-    IDisk disk, string directory, TierMaintenance tiers, MetadataStore metadata, ILogger log) : INodeService
+internal sealed partial class TierDeletionsService(IDisk disk, string directory, TierMaintenance tiers, ILogger log)
+    : INodeService
 {
     private const string FileName = "tier.deletions";
 
@@ -99,8 +98,7 @@ internal sealed partial class TierDeletionsService(
         }
 
         _savedIds = ids;
-        // A recovery from older metadata can bring a deleted topic back.
-        foreach (var id in ids.Where(id => metadata.Current.FindTopic(id) is null))
+        foreach (var id in ids)
         {
             tiers.Delete(id);
         }

@@ -49,14 +49,13 @@ public sealed class TierMaintenance : IDisposable
     private readonly ConcurrentDictionary<string, TierTraffic> _traffic = new(StringComparer.Ordinal);
     private readonly ConcurrentDictionary<Replica, bool> _copiesInFlight = new();
 
-    /// <summary>The marks of deletions that the store has failed to take. The copy loop retries them.</summary>
-    private readonly ConcurrentDictionary<Replica, TierStart> _unwrittenStarts = new();
     private readonly SemaphoreSlim _endQueries = new(MaxConcurrentListings);
     private readonly TierLoop<Replica> _listingLoop;
     private readonly TierLoop<Replica> _copyLoop;
     private readonly TierLoop<Guid> _deletionLoop;
     private readonly CancellationTokenSource _stopped = new();
     private Task _running = Task.CompletedTask;
+    private volatile bool _hasStarted;
 
     /// <param name="store">Disposed with this object.</param>
     /// <param name="recordTime">The clock by which records age.</param>
@@ -97,6 +96,9 @@ public sealed class TierMaintenance : IDisposable
             _store, MaxConcurrentCopies, replica => replica.TopicPartition.ToString(), time, logger);
         _deletionLoop = new TierLoop<Guid>(
             _store, MaxConcurrentTopicDeletions, topicId => $"the deleted topic {topicId}", time, logger);
+
+        // Before the metadata log is replayed, because all nodes may have ended right after a deletion.
+        metadata.Observe(DeleteRemovedTopics);
     }
 
     /// <summary>Why the tiered storage cannot be used; null while it works.</summary>
@@ -138,42 +140,59 @@ public sealed class TierMaintenance : IDisposable
     }
 
     /// <summary>
-    /// Deletes a partition's records below an offset in the store. Their objects are removed in the background.
+    /// Marks a partition's records below an offset as deleted in the store. Their objects are removed in the background.
     /// </summary>
-    /// <param name="offset">
-    /// The leader of that epoch has already moved the start of its local log to this offset or above.
-    /// </param>
-    /// <returns>
-    /// True when no consumer gets the records any more; false when this broker no longer leads in that epoch.
-    /// </returns>
+    /// <remarks>
+    /// Call it before the logs' start moves. Otherwise a failure here would leave the store with records that only this
+    /// leader knows to be deleted.
+    /// </remarks>
+    /// <param name="offset">At most the high watermark.</param>
+    /// <returns>The mark; null when this broker no longer leads in that epoch.</returns>
     /// <exception cref="TierStoreException">The store cannot be used.</exception>
-    public async Task<bool> DeleteBelowAsync(
+    public async Task<TierStart?> MarkDeletedAsync(
         Replica replica, long offset, int leaderEpoch, CancellationToken cancellation)
     {
-        // After a start from an old copy of the disks, the store has objects of later epochs than the leader's.
-        var objectEpochs = replica.Tier?.Map.Parts.Select(part => part.Object.LeaderEpoch) ?? [];
-        var start = new TierStart(offset, objectEpochs.Append(leaderEpoch).Max());
-        if (replica.Tier?.HasStartMark(start) != true)
+        // The first listing compares the store with the log, and would take the mark for records that the log lacks.
+        var isLeader = await replica.WaitWhileLeadingAsync(() => replica.Tier is not null, leaderEpoch, cancellation)
+            .ConfigureAwait(false);
+        if (!isLeader || replica.Tier is not { } tier)
         {
-            try
-            {
-                await TieredPartition.WriteStartMarkAsync(
-                    _context, replica.Id.TopicId, replica.Id.Partition, start, cancellation)
-                    .WaitAsync(cancellation).ConfigureAwait(false);
-            }
-            catch (Exception e) when (e is TierStoreException or OperationCanceledException)
-            {
-                _unwrittenStarts.AddOrUpdate(replica, start, (_, other) => other.Offset > offset ? other : start);
-                throw;
-            }
+            return null;
+        }
 
-            // The topic's objects may have been removed before the mark arrived.
+        // After a start from an old copy of the disks, the store has objects of later epochs than the leader's.
+        var objectEpochs = tier.Map.Parts.Select(part => part.Object.LeaderEpoch);
+        var start = new TierStart(offset, objectEpochs.Append(leaderEpoch).Max());
+        if (tier.HasStartMark(start))
+        {
+            return start;
+        }
+
+        try
+        {
+            await TieredPartition.WriteStartMarkAsync(
+                _context, replica.Id.TopicId, replica.Id.Partition, start, cancellation)
+                .WaitAsync(cancellation).ConfigureAwait(false);
+        }
+        finally
+        {
+            // The topic's objects may have been removed before the mark arrived. A failed write may have arrived too.
             if (_metadata.Current.FindTopic(replica.Id.TopicId) is null)
             {
                 Delete(replica.Id.TopicId);
             }
         }
 
+        return start;
+    }
+
+    /// <summary>Lists the store until the leader knows a mark that is stored there.</summary>
+    /// <returns>
+    /// True when no consumer gets the marked records from the store; false when this broker no longer leads in that epoch.
+    /// </returns>
+    public async Task<bool> ApplyMarkAsync(
+        Replica replica, TierStart start, int leaderEpoch, CancellationToken cancellation)
+    {
         return await replica.WaitWhileLeadingAsync(CheckListedOrRelist, leaderEpoch, cancellation)
             .ConfigureAwait(false);
 
@@ -244,17 +263,14 @@ public sealed class TierMaintenance : IDisposable
     internal void Start()
     {
         _replicas.LeadershipChanged += OnLeadershipChanged;
-        _metadata.Observe(DeleteRemovedTopics);
+        _hasStarted = true;
         _running = Task.WhenAll(
             Task.Run(
                 () => _listingLoop.RunAsync(
                     GetReplicasToList, ListPartitionObjectsAsync, () => _interval, _stopped.Token)),
             Task.Run(
                 () => _copyLoop.RunAsync(
-                    () => TieredLeaders.Union(_unwrittenStarts.Keys),
-                    CopyAndExpireSegmentsAsync,
-                    GetCopyInterval,
-                    _stopped.Token)),
+                    () => TieredLeaders, CopyAndExpireSegmentsAsync, GetCopyInterval, _stopped.Token)),
             Task.Run(
                 () => _deletionLoop.RunAsync(
                     () => _deletedTopics.Keys, DeleteTopicObjectsAsync, () => _interval, _stopped.Token)));
@@ -266,6 +282,12 @@ public sealed class TierMaintenance : IDisposable
     /// </summary>
     private void DeleteRemovedTopics(ImageChange change)
     {
+        // A snapshot may lack a topic because a recovery has lost its creation.
+        if (change.Records is null && !_hasStarted)
+        {
+            return;
+        }
+
         foreach (var topic in change.DeletedTopics)
         {
             Delete(topic.Id);
@@ -331,24 +353,6 @@ public sealed class TierMaintenance : IDisposable
         return false;
     }
 
-    private async Task RetryStartMarkAsync(Replica replica, CancellationToken cancellation)
-    {
-        if (!_unwrittenStarts.TryGetValue(replica, out var start))
-        {
-            return;
-        }
-
-        // The topic of an ended replica may be deleted, and a mark would stay in the store for ever.
-        if (!replica.Ended.IsCompleted)
-        {
-            await TieredPartition.WriteStartMarkAsync(
-                _context, replica.Id.TopicId, replica.Id.Partition, start, cancellation).ConfigureAwait(false);
-            replica.Tier?.MarkStale();
-        }
-
-        _unwrittenStarts.TryRemove(KeyValuePair.Create(replica, start));
-    }
-
     /// <returns>Whether a segment was copied: there may be another one.</returns>
     private async Task<bool> CopyAndExpireSegmentsAsync(Replica replica, CancellationToken cancellation)
     {
@@ -366,16 +370,9 @@ public sealed class TierMaintenance : IDisposable
             // The replica of a deleted topic may still lead after the topic's objects are gone.
             if (_metadata.Current.FindTopic(replica.Id.TopicId) is null)
             {
-                // A write that has timed out may have reached the store after all.
-                if (_unwrittenStarts.TryRemove(replica, out _))
-                {
-                    Delete(replica.Id.TopicId);
-                }
-
                 return false;
             }
 
-            await RetryStartMarkAsync(replica, cancellation).ConfigureAwait(false);
             if (replica.Tier is not { IsStale: false } tier)
             {
                 _listingLoop.WakeUp();
@@ -431,8 +428,21 @@ public sealed class TierMaintenance : IDisposable
         }
 
         var request = _deletedTopics[topicId];
-        var storedObjects =
-            await _context.Store.ListAsync(TierObject.FolderOf(topicId), cancellation).ConfigureAwait(false);
+
+        // A later record of the replayed metadata, or a recovery from older metadata, can bring a topic's id back.
+        if (_metadata.Current.FindTopic(topicId) is null)
+        {
+            await DeleteObjectsAsync(TierObject.FolderOf(topicId), cancellation).ConfigureAwait(false);
+        }
+
+        _deletedTopics.TryRemove(KeyValuePair.Create(topicId, request));
+        _deletedTopicsChanged.Notify();
+        return false;
+    }
+
+    private async Task DeleteObjectsAsync(string folder, CancellationToken cancellation)
+    {
+        var storedObjects = await _context.Store.ListAsync(folder, cancellation).ConfigureAwait(false);
         await Parallel.ForEachAsync(
             storedObjects,
             new ParallelOptions
@@ -442,8 +452,5 @@ public sealed class TierMaintenance : IDisposable
             },
             async (storedObject, token) =>
                 await _context.Store.DeleteAsync(storedObject.Name, token).ConfigureAwait(false)).ConfigureAwait(false);
-        _deletedTopics.TryRemove(KeyValuePair.Create(topicId, request));
-        _deletedTopicsChanged.Notify();
-        return false;
     }
 }
