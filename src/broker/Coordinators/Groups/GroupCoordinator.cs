@@ -52,7 +52,7 @@ public sealed class GroupCoordinator : ICoordinator
         ];
         _kindsByKey = _kinds.SelectMany(kind => kind.KeyTypes.Select(key => (key, kind)))
             .ToDictionary(pair => pair.key, pair => pair.kind);
-        _offsetReplay = new OffsetReplay(_groups);
+        _offsetReplay = new OffsetReplay(_groups, new RecoveryForks(_cluster()));
         _offsetCommits = new OffsetCommits(settings, _groups);
         _offsetFetcher = new OffsetFetcher(_groups);
         _offsetCopyHandler = new OffsetCopyHandler(settings, _groups, _shareGroups);
@@ -89,6 +89,8 @@ public sealed class GroupCoordinator : ICoordinator
 
         return hash == int.MinValue ? 0 : Math.Abs(hash) % partitionCount;
     }
+
+    public void SetReplayEpoch(int leaderEpoch) => _offsetReplay.LeaderEpoch = leaderEpoch;
 
     public void Replay(byte[] key, byte[]? value, DateTimeOffset recordTime)
     {

@@ -115,6 +115,11 @@ public readonly record struct TimerName(string Kind, string Owner, string Member
 /// </summary>
 public interface ICoordinator
 {
+    /// <summary>Sets the leader epoch in which the next replayed record was written.</summary>
+    void SetReplayEpoch(int leaderEpoch)
+    {
+    }
+
     /// <summary>Applies one record of the log, at start or after a change of leader. No effects.</summary>
     /// <param name="key">The record key, including its int16 type prefix.</param>
     /// <param name="value">

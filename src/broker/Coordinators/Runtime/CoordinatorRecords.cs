@@ -78,6 +78,7 @@ public static class CoordinatorRecords
                 var key = record.Key.ToArray();
                 var value = record.HasValue ? record.Value.ToArray() : null;
                 var time = ToDateTimeOffset(header.BaseTimestamp + record.TimestampDelta);
+                coordinator.SetReplayEpoch(header.LeaderEpoch);
                 if (header.IsTransactional)
                 {
                     coordinator.ReplayInTransaction(new(header.ProducerId, header.ProducerEpoch), key, value, time);

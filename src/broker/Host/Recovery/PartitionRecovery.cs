@@ -12,7 +12,11 @@ internal enum PartitionOutcome
     Empty,
 }
 
-internal sealed record RecoveredPartition(TopicPartition Partition, PartitionOutcome Outcome, PartitionRecord Record);
+internal sealed record RecoveredPartition(TopicPartition Partition, PartitionOutcome Outcome, PartitionRecord Record)
+{
+    /// <summary>The end of the log from which the partition continues.</summary>
+    public long EndOffset { get; init; }
+}
 
 /// <summary>Chooses the replica from which each partition continues. No I/O.</summary>
 /// <remarks>
@@ -54,7 +58,10 @@ internal sealed class PartitionRecovery(IReadOnlyList<Survivor> survivors, bool 
             LeaderEpoch = epochs.Append(previous.LeaderEpoch).Max() + EpochMargin,
             PartitionEpoch = previous.PartitionEpoch + EpochMargin,
         };
-        return new RecoveredPartition(name, JudgeOutcome(previous, candidates), record);
+        return new RecoveredPartition(name, JudgeOutcome(previous, candidates), record)
+        {
+            EndOffset = best?.Log.End.EndOffset ?? 0,
+        };
     }
 
     /// <remarks>

@@ -49,6 +49,7 @@ internal sealed class RecoveryPlan
 
         var image = UnlistedTopics.AddTo(SourceImage, Source.Metadata.End.Epoch, Survivors);
         Partitions = RecoverPartitions(image);
+        var offsetsEpoch = AlignOffsetsEpochs();
         Image = image.With(
         [
             .. Partitions.Select(partition => partition.Record),
@@ -58,6 +59,7 @@ internal sealed class RecoveryPlan
             .. UpdateLedger(previousVoters).CreateRecords(image),
             SkipProducerIds(),
             .. RecordLosses(image),
+            .. ForkIncompleteTopics(image, offsetsEpoch),
         ]);
         Snapshot = ChooseSnapshotId();
     }
@@ -121,6 +123,33 @@ internal sealed class RecoveryPlan
                from index in Enumerable.Range(0, topic.Partitions.Length)
                select recovery.Recover(topic, index),
         ];
+    }
+
+    /// <summary>Gives the partitions of the groups' offsets one leader epoch, which is above that of each commit.</summary>
+    private int AlignOffsetsEpochs()
+    {
+        var records = Partitions.Where(partition => partition.Partition.Topic == TopicNames.ConsumerOffsets)
+            .Select(partition => partition.Record)
+            .ToList();
+        var epoch = records.Select(record => record.LeaderEpoch).DefaultIfEmpty().Max();
+        foreach (var record in records)
+        {
+            record.LeaderEpoch = epoch;
+        }
+
+        return epoch;
+    }
+
+    private IReadOnlyList<IMessage> ForkIncompleteTopics(MetadataImage image, int offsetsEpoch)
+    {
+        var endOffsets = Partitions.GroupBy(partition => partition.Partition.Topic)
+            .Where(topic => topic.Any(partition => partition.Outcome != PartitionOutcome.InSync))
+            .Where(topic => !TopicNames.IsInternal(topic.Key) && !IsMirrored(topic.First().Record.TopicId))
+            .ToDictionary(topic => topic.Key, topic => topic.Select(partition => partition.EndOffset).ToList());
+        return RecoveryForks.CreateRecords(image, endOffsets, offsetsEpoch, Source.Metadata.TimestampMs);
+
+        // A mirror fetches the same records again.
+        bool IsMirrored(Guid topicId) => image.Mirrors.Find(topicId) is { IsReadOnly: true };
     }
 
     private IReadOnlyList<IMessage> RecordLosses(MetadataImage image)

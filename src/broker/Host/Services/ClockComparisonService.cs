@@ -1,3 +1,4 @@
+using Akka.Cluster;
 using Microsoft.Extensions.Logging;
 using Milena.Host.Membership;
 using Milena.Metadata.Image;
@@ -71,7 +72,9 @@ internal sealed partial class ClockComparisonService(
     /// <returns>False if other brokers run, and this broker knows none of their clocks.</returns>
     private async Task<bool> TryCompareAsync(List<BrokerRegistration> witnesses)
     {
-        var running = witnesses.FindAll(broker => !broker.Fenced);
+        // A broker stays fenced while it loads its logs.
+        var presence = new Presence(Cluster.Get(node.System));
+        var running = witnesses.FindAll(broker => !broker.Fenced || presence.IsReachable(broker));
         var requestedAt = time.GetTimestamp();
         var requests = Task.WhenAll(running.Select(RequestHandshakeAsync));
         if (await Task.WhenAny(requests, _ending.Task) != requests)

@@ -127,6 +127,48 @@ public sealed class TieredLossTests : IAsyncLifetime
     }
 
     [Fact]
+    public async Task A_deletion_that_the_store_cannot_take_removes_no_record()
+    {
+        await StartNodeAsync();
+        await Wait.UntilAsync(() => _cluster[1].Replicas.Find(Partition)?.Tier is not null);
+        var request = new DeleteRecordsRequest
+        {
+            Topics = [new() { Name = Topic, Partitions = [new() { Offset = StoreEnd + 1 }] }],
+            TimeoutMs = (int)Wait.Timeout.TotalMilliseconds,
+        };
+        Directory.Move(Store, UnmountedStore);
+
+        var response = _cluster.Ask<DeleteRecordsResponse>(1, ApiKey.DeleteRecords, 2, request);
+
+        Assert.Equal(ErrorCode.KafkaStorageError, response.Topics[0].Partitions[0].ErrorCode);
+        await _cluster.StopAsync(1);
+        Directory.Move(UnmountedStore, Store);
+        await StartNodeAsync();
+        Assert.Equal([0, 1, 2, 3, 4, 5], await ReadOffsetsUpToAsync(LatestEnd - 1));
+    }
+
+    [Fact]
+    public async Task A_deleted_topic_leaves_the_store_although_no_node_has_noted_the_deletion()
+    {
+        await StartNodeAsync();
+        Directory.Move(Store, UnmountedStore);
+        await using (var client = _cluster[1].CreateClient())
+        {
+            await client.Admin.DeleteTopicAsync(Topic);
+        }
+
+        await _cluster.StopAsync(1);
+        File.Delete(Path.Combine(Data, "tier.deletions"));
+        Directory.Move(UnmountedStore, Store);
+
+        await StartNodeAsync();
+
+        var tiers = _cluster[1].Replicas.Tiers!;
+        await Wait.UntilAsync(() => tiers.PendingDeletions.Count == 0);
+        Assert.Empty(Directory.GetFileSystemEntries(Store));
+    }
+
+    [Fact]
     public async Task An_old_copy_takes_no_records_while_the_store_fails_and_then_continues_after_it()
     {
         ReplaceDisk(Copy.Early);

@@ -1,3 +1,4 @@
+using Milena.Client;
 using Milena.Commands;
 using Milena.Host.Configuration;
 using Milena.Host.Recovery;
@@ -59,6 +60,44 @@ public sealed class RecoverCommandTests
         await cluster.StartAsync(1);
         await cluster.WhenReadableAsync(1, Topic);
         await cluster.UntilProducedAsync(1, Topic);
+    }
+
+    [Fact]
+    public async Task A_group_continues_where_an_emptied_partition_does_and_keeps_its_later_commits()
+    {
+        await using var cluster = await InProcessCluster.StartedAsync(1, "--set", "offsets.topic.num.partitions=2");
+        cluster.CreateTopic(1, Topic, replicationFactor: 1);
+        await cluster.UntilProducedAsync(1, Topic);
+        await CommitAsync(1);
+        await cluster.StopAsync(1);
+        Directory.Delete(Path.Combine(cluster.FolderOf(1), $"{Topic}-0"), recursive: true);
+        foreach (var checkpoint in Directory.GetFiles(cluster.FolderOf(1), "*-checkpoint"))
+        {
+            File.Delete(checkpoint);
+        }
+
+        await RecoverAsync(cluster, 1, "--yes");
+
+        await cluster.StartAsync(1);
+        await cluster.UntilProducedAsync(1, Topic);
+        Assert.Equal(0, await ReadCommitAsync());
+        await CommitAsync(1);
+        await cluster.StopAsync(1);
+        await cluster.StartAsync(1);
+        Assert.Equal(1, await ReadCommitAsync());
+
+        async Task CommitAsync(long offset)
+        {
+            await using var client = cluster[1].CreateClient();
+            await client.Admin.AlterGroupOffsetsAsync(
+                "billing", new Dictionary<TopicPartition, long> { [new(Topic, 0)] = offset });
+        }
+
+        async Task<long> ReadCommitAsync()
+        {
+            await using var client = cluster[1].CreateClient();
+            return Assert.Single(await client.Admin.ListGroupOffsetsAsync("billing")).Value.Offset;
+        }
     }
 
     [Fact]

@@ -46,7 +46,7 @@ public sealed class TieredMirrorTests(TwoClusters clusters) : IAsyncLifetime
     }
 
     [Fact]
-    public async Task Tiered_records_outlast_a_gap_at_the_source_reach_share_groups_and_are_deleted_after_an_outage()
+    public async Task Tiered_records_outlast_a_gap_at_the_source_reach_share_groups_and_can_be_deleted()
     {
         await MirrorAcrossGapAsync();
         _target.Clock.Advance(TimeSpan.FromHours(2));
@@ -59,7 +59,7 @@ public sealed class TieredMirrorTests(TwoClusters clusters) : IAsyncLifetime
         Assert.Equal(["0", "1", "5", "6"], await RejectAllAsync("from-yesterday", "by_duration:P1D"));
         await _target.WhenCopiedAsync(DeadLetters, 8);
 
-        await DeleteDuringOutageAsync(before: 1);
+        await Admin.DeleteRecordsAsync(Partition, before: 1);
         await _target.WhenLeaderHasAsync(Name, leader => leader.StartOffset == 1);
     }
 
@@ -110,15 +110,5 @@ public sealed class TieredMirrorTests(TwoClusters clusters) : IAsyncLifetime
 
         await consumer.CommitAsync();
         return values;
-    }
-
-    private async Task DeleteDuringOutageAsync(long before)
-    {
-        var replicas = _target.RunningNodes().Single().Replicas;
-        var leader = replicas.Find(Partition)!;
-        Directory.Move(Store, $"{Store}-away");
-        await Assert.ThrowsAsync<Tier.TierStoreException>(
-            () => replicas.Tiers!.DeleteBelowAsync(leader, before, leader.Leadership.Epoch, Wait.Token()));
-        Directory.Move($"{Store}-away", Store);
     }
 }

@@ -1,12 +1,18 @@
 using System.Diagnostics.CodeAnalysis;
 using Milena.Coordinators.Runtime;
+using Milena.Metadata.Image;
 using Milena.Protocol;
 
 namespace Milena.Coordinators.Groups.Offsets;
 
 /// <summary>Applies the records of committed offsets to the groups.</summary>
-internal sealed class OffsetReplay(GroupTable groups)
+internal sealed class OffsetReplay(GroupTable groups, RecoveryForks forks)
 {
+    private const int NoLeaderEpoch = -1;
+
+    /// <summary>The leader epoch in which the next record was written.</summary>
+    public int LeaderEpoch { get; set; } = int.MaxValue;
+
     /// <summary>Replays an offset that takes effect only when the producer's transaction commits.</summary>
     public bool TryReplayInTransaction(TransactionalProducer producer, ReadOnlyMemory<byte> keyBody, byte[]? value)
     {
@@ -44,7 +50,7 @@ internal sealed class OffsetReplay(GroupTable groups)
     }
 
     /// <param name="committed">Null if the record is a tombstone.</param>
-    private static bool TryReadOffset(
+    private bool TryReadOffset(
         ReadOnlyMemory<byte> keyBody,
         byte[]? value,
         [NotNullWhen(true)] out OffsetCommitKey? key,
@@ -66,7 +72,9 @@ internal sealed class OffsetReplay(GroupTable groups)
             return false;
         }
 
-        committed = OffsetRecords.ToOffset(recorded);
+        var offset = OffsetRecords.ToOffset(recorded);
+        var maxOffset = forks.GetMaxOffset(key.Topic, key.Partition, LeaderEpoch);
+        committed = offset.Offset > maxOffset ? offset with { Offset = maxOffset, LeaderEpoch = NoLeaderEpoch } : offset;
         return true;
     }
 }

@@ -10,6 +10,9 @@ internal sealed class FaultyStore(Random random) : ITierStore
 
     public ConcurrentDictionary<string, byte[]> Objects { get; } = new();
 
+    /// <summary>The time at which all objects count as written.</summary>
+    public DateTimeOffset Written { get; set; } = DateTimeOffset.UnixEpoch;
+
     public int Reads => _reads;
 
     /// <summary>The failure rate, from 0 (never) to 10 (every operation).</summary>
@@ -63,7 +66,7 @@ internal sealed class FaultyStore(Random random) : ITierStore
         return Task.FromResult<IReadOnlyList<StoredObject>>(
             [
                 .. Objects.Where(pair => pair.Key.StartsWith(prefix, StringComparison.Ordinal))
-                    .Select(pair => new StoredObject(pair.Key, pair.Value.Length))
+                    .Select(pair => new StoredObject(pair.Key, pair.Value.Length, Written))
             ]);
     }
 

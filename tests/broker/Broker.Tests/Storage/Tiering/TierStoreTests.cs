@@ -42,13 +42,10 @@ public sealed class TierStoreTests(ObjectServer server) : IClassFixture<ObjectSe
         Assert.Equal(0, await store.ReadAsync("a/0/small", 2, piece, default));
         await Assert.ThrowsAsync<FileNotFoundException>(() => store.ReadAsync("a/2/missing", 0, piece, default));
 
+        var listed = (await store.ListAsync("a/", default)).OrderBy(stored => stored.Name, StringComparer.Ordinal);
         Assert.Equal(
-            [
-                new StoredObject("a/0/large", MultipartObjectBytes),
-                new StoredObject("a/0/small", 2),
-                new StoredObject("a/1/other", 1),
-            ],
-            (await store.ListAsync("a/", default)).OrderBy(storedObject => storedObject.Name, StringComparer.Ordinal));
+            [("a/0/large", MultipartObjectBytes), ("a/0/small", 2L), ("a/1/other", 1L)],
+            listed.Select(stored => (stored.Name, stored.Size)));
         await store.DeleteAsync("a/0/small", default);
         await store.DeleteAsync("a/0/small", default);
         await store.DeleteAsync("a/2/missing", default);

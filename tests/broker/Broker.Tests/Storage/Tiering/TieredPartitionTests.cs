@@ -133,6 +133,71 @@ public sealed class TieredPartitionTests
         Assert.Equal(4, late.Offset);
     }
 
+    [Theory]
+    [MemberData(nameof(Seeds))]
+    public async Task The_largest_timestamp_is_that_of_a_record_which_is_not_deleted(int seed)
+    {
+        var random = new Random(seed);
+        var fixture = new LogFixture(Settings, seed);
+        var timestamps = new List<long>();
+        while (timestamps.Count < 40)
+        {
+            using var batch = new RecordBatchBuilder();
+            for (var left = random.Next(1, 6); left > 0; left--)
+            {
+                timestamps.Add(fixture.Time.NowMs - random.Next(30) - timestamps.Count);
+                batch.Add(timestamps[^1], [1], new byte[30]);
+            }
+
+            fixture.Append(batch.Build());
+        }
+
+        var store = new FaultyStore(random);
+        await MoveAllAsync(fixture, store);
+        var start = random.Next(timestamps.Count);
+        store.Objects[new TierStart(start, LeaderEpoch: 0).Name(TierObject.FolderOf(Topic, 0))] = [0];
+        var tier = await OpenAsync(store, fixture, epoch: 1);
+
+        var found = await tier.FindLatestAsync(minTimestampMs: 0, timestamps.Count, CancellationToken.None);
+
+        var largest = timestamps.Skip(start).Max();
+        Assert.Equal((largest, timestamps.IndexOf(largest, start)), (found.TimestampMs, (int)found.Offset));
+        Assert.False((await tier.FindLatestAsync(largest + 1, timestamps.Count, CancellationToken.None)).IsFound);
+    }
+
+    [Fact]
+    public async Task A_copy_brings_back_no_record_below_a_start_mark()
+    {
+        var fixture = new LogFixture(Settings);
+        var store = new FaultyStore(fixture.Random);
+        fixture.Append(Batches.Plain(5, 10, fixture.Time.NowMs));
+        store.Objects[new TierStart(3, LeaderEpoch: 0).Name(TierObject.FolderOf(Topic, 0))] = [0];
+
+        var tier = await MoveAllAsync(fixture, store);
+
+        Assert.Equal(3, tier.StartOffset(localStart: 5));
+    }
+
+    [Fact]
+    public async Task An_object_without_an_arrival_mark_expires_by_the_time_at_which_it_was_written()
+    {
+        var fixture = new LogFixture(Settings with { RetentionMs = 3 * Day });
+        var store = new FaultyStore(fixture.Random);
+        fixture.Append(Batches.Plain(5, 10, fixture.Time.NowMs - (100 * Day)));
+        await MoveAllAsync(fixture, store);
+        store.Objects.TryRemove(store.Objects.Single(pair => pair.Key.EndsWith(".arrival", StringComparison.Ordinal)));
+        store.Written = fixture.Time.GetUtcNow();
+        var tier = await OpenAsync(store, fixture, epoch: 1);
+
+        fixture.Time.AdvanceMs(3 * Day);
+        await tier.ExpireAsync(fixture.Log, CancellationToken.None);
+        Assert.Equal(0, tier.StartOffset(localStart: 5));
+
+        fixture.Time.AdvanceMs(1);
+        await tier.ExpireAsync(fixture.Log, CancellationToken.None);
+        Assert.Equal(5, tier.StartOffset(localStart: 5));
+    }
+
     [Fact]
     public async Task Expired_objects_are_deleted_from_the_store()
     {
@@ -179,8 +244,8 @@ public sealed class TieredPartitionTests
 
         await (await OpenAsync(store, fixture, firstLeader.LeaderEpoch + 1))
             .ExpireAsync(fixture.Log, CancellationToken.None);
-        // One marker remains, plus a records object and an index object for each remaining part.
-        Assert.Equal(1 + (2 * firstLeader.Map.Parts.Count(part => part.To > offset)), store.Objects.Count);
+        // One marker remains, plus the records, the index and the arrival mark of each remaining part.
+        Assert.Equal(1 + (3 * firstLeader.Map.Parts.Count(part => part.To > offset)), store.Objects.Count);
         var tier = await OpenAsync(store, fixture, firstLeader.LeaderEpoch + 2);
         Assert.Equal(offset, tier.StartOffset(50));
         Assert.Null(tier.Read(offset - 1, 50, 1000, atLeastOneBatch: true));
