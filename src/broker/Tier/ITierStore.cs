@@ -17,7 +17,7 @@ public interface ITierStore : IDisposable
     /// <exception cref="FileNotFoundException">There is no such object.</exception>
     Task<int> ReadAsync(string name, long position, Memory<byte> destination, CancellationToken cancellation);
 
-    /// <summary>The objects whose names begin with a prefix, which ends with a slash.</summary>
+    /// <summary>The objects whose names begin with a prefix, which is empty or ends with a slash.</summary>
     Task<IReadOnlyList<StoredObject>> ListAsync(string prefix, CancellationToken cancellation);
 
     /// <inheritdoc cref="ListAsync(string, CancellationToken)"/>

@@ -6,6 +6,7 @@ using Milena.Host.Membership;
 using Milena.Host.Modules;
 using Milena.Metadata.Quorum;
 using Milena.Storage;
+using Milena.Tier;
 
 namespace Milena.Host.Recovery;
 
@@ -35,6 +36,7 @@ public sealed class RecoverCommand(IReadOnlyList<NodeModule> modules) : ICommand
           --export FILE               only write what this node has into a file, which holds the hashes of passwords
           --survivors FILE,...        the exports of all survivors, the same on each of them (default: only this node)
           --forget                    unregister the lost nodes, and take them out of all replicas
+          --adopt-tiered              add the topics that only tiered storage has; no other cluster may still use them
           --yes                       do not ask
         """;
 
@@ -82,7 +84,9 @@ public sealed class RecoverCommand(IReadOnlyList<NodeModule> modules) : ICommand
             return $"Node {self.NodeId} is exported to {exportFile}. Copy the file to every survivor.";
         }
 
-        var plan = new RecoveryPlan(await ReadSurvivorsAsync(options.SurvivorFiles, self), options.Forgets);
+        var tieredTopics = options.AdoptsTiered ? await ListTieredTopicsAsync(options.Node) : [];
+        var survivors = await ReadSurvivorsAsync(options.SurvivorFiles, self);
+        var plan = new RecoveryPlan(survivors, options.Forgets, tieredTopics);
         if (self.Metadata.End.Epoch >= plan.Snapshot.Epoch)
         {
             return $"Node {self.NodeId} is recovered already. Nothing was changed.";
@@ -101,6 +105,25 @@ public sealed class RecoverCommand(IReadOnlyList<NodeModule> modules) : ICommand
         files.Prepare(plan, self);
         return $"{Environment.NewLine}Node {self.NodeId} is recovered. Start it. "
             + $"Its old metadata is in '{files.Finish()}'.";
+    }
+
+    private static async Task<List<TierTopic>> ListTieredTopicsAsync(NodeConfiguration node)
+    {
+        if (node.Tier is not { } tier)
+        {
+            throw new CommandException("--adopt-tiered needs the node's settings for tiered storage. Add --config.");
+        }
+
+        using var store = tier.Open();
+        try
+        {
+            return await TierTopic.ListAsync(store, CancellationToken.None);
+        }
+        catch (Exception error)
+        {
+            // A store can throw any exception.
+            throw new CommandException($"Tiered storage cannot be read: {error.Message}", ExitCodes.Failure);
+        }
     }
 
     private static async Task<List<Survivor>> ReadSurvivorsAsync(IReadOnlyList<string> files, Survivor self)

@@ -7,7 +7,12 @@ namespace Milena.Host.Recovery;
 /// <param name="ExportFile">Null unless the command only exports.</param>
 /// <param name="SurvivorFiles">The exports of all survivors; empty if this node is the only one.</param>
 internal sealed record RecoverOptions(
-    NodeConfiguration Node, string? ExportFile, IReadOnlyList<string> SurvivorFiles, bool Forgets, bool IsConfirmed)
+    NodeConfiguration Node,
+    string? ExportFile,
+    IReadOnlyList<string> SurvivorFiles,
+    bool Forgets,
+    bool AdoptsTiered,
+    bool IsConfirmed)
 {
     private static readonly string[] NodeOptions =
         ["--config", "--data", "--cluster-listen", "--quorum-listen", "--set"];
@@ -16,7 +21,8 @@ internal sealed record RecoverOptions(
     /// <exception cref="StartupException">The node's options are wrong.</exception>
     public static RecoverOptions Parse(IReadOnlyList<NodeModule> modules, IReadOnlyList<string> arguments)
     {
-        var parsed = new Arguments(arguments, [.. NodeOptions, "--export", "--survivors"], ["--forget", "--yes"]);
+        var parsed = new Arguments(
+            arguments, [.. NodeOptions, "--export", "--survivors"], ["--forget", "--adopt-tiered", "--yes"]);
         parsed.NoWords();
         var nodeWords = NodeOptions.SelectMany(parsed.All, (option, value) => $"{option}={value}");
         return new RecoverOptions(
@@ -24,6 +30,7 @@ internal sealed record RecoverOptions(
             parsed.Find("--export"),
             [.. parsed.All("--survivors").SelectMany(files => files.Split(','))],
             Forgets: parsed.Find("--forget") is not null,
+            AdoptsTiered: parsed.Find("--adopt-tiered") is not null,
             IsConfirmed: parsed.Find("--yes") is not null);
     }
 }

@@ -7,6 +7,7 @@ using Milena.Metadata.Quorum;
 using Milena.Metadata.Snapshots;
 using Milena.Model;
 using Milena.Protocol;
+using Milena.Tier;
 
 namespace Milena.Host.Recovery;
 
@@ -29,8 +30,10 @@ internal sealed class RecoveryPlan
     private const long MaxProducerIdDistance = 100 * ProducerIdMargin;
 
     /// <param name="survivors">Nodes of one cluster, with distinct ids, in any order.</param>
+    /// <param name="tieredTopics">The topics of tiered storage to adopt, as far as the metadata lacks them.</param>
     /// <exception cref="InvalidDataException">The metadata of a survivor cannot be read.</exception>
-    public RecoveryPlan(IEnumerable<Survivor> survivors, bool forgetsLostNodes)
+    public RecoveryPlan(
+        IEnumerable<Survivor> survivors, bool forgetsLostNodes, IReadOnlyList<TierTopic>? tieredTopics = null)
     {
         Survivors = [.. survivors.OrderBy(survivor => survivor.NodeId)];
         ForgetsLostNodes = forgetsLostNodes;
@@ -47,7 +50,9 @@ internal sealed class RecoveryPlan
         var nodeIds = SourceImage.Brokers.Keys.Union(Source.Metadata.DecodeVoters().All.Select(voter => voter.Key.Id));
         LostNodeIds = [.. nodeIds.Except(members.Select(member => member.Key.Id)).Order()];
 
-        var image = UnlistedTopics.AddTo(SourceImage, Source.Metadata.End.Epoch, Survivors);
+        TieredTopics = tieredTopics ?? [];
+        var image = UnlistedTopics.AddTo(
+            AdoptedTopics.AddTo(SourceImage, TieredTopics), Source.Metadata.End.Epoch, Survivors);
         Partitions = RecoverPartitions(image);
         var offsetsEpoch = AlignOffsetsEpochs();
         Image = image.With(
@@ -95,6 +100,8 @@ internal sealed class RecoveryPlan
     public IEnumerable<Voter> LostObservers => SourceImage.Brokers.Values
         .IntersectBy(LostNodeIds.Except(LostVoters.Select(voter => voter.Key.Id)), broker => broker.Id)
         .SelectMany(ListPossibleReplicas);
+
+    public IReadOnlyList<TierTopic> TieredTopics { get; }
 
     public IReadOnlyList<RecoveredPartition> Partitions { get; }
 

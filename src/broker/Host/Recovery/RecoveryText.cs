@@ -18,6 +18,7 @@ internal static class RecoveryText
         .. DescribeMetadata(plan),
         "",
         .. DescribePartitions(plan),
+        .. DescribeTieredTopics(plan),
         .. DescribeLostNodes(plan),
     ];
 
@@ -61,6 +62,16 @@ internal static class RecoveryText
             .. ListIfAny("Partitions of topics whose settings are lost, which keep all records", [.. unlisted]),
             .. ListIfAny("Logs of deleted topics, which are renamed to *-stray", [.. strays.Distinct()]),
         ];
+    }
+
+    private static IEnumerable<string> DescribeTieredTopics(RecoveryPlan plan)
+    {
+        foreach (var topic in plan.TieredTopics.Where(topic => plan.SourceImage.FindTopic(topic.Id) is null))
+        {
+            yield return plan.Image.FindTopic(topic.Id) is null
+                ? $"The tiered topic {topic.Name} ({topic.Id:N}) is not adopted, because another topic has its name."
+                : $"The tiered topic {topic.Name} is adopted. Its partitions continue after their tiered records.";
+        }
     }
 
     private static IEnumerable<string> DescribeLostNodes(RecoveryPlan plan)

@@ -89,6 +89,6 @@ internal static class UnlistedTopics
         return [CreateSetting(topic, "retention.ms", "-1"), CreateSetting(topic, "retention.bytes", "-1")];
     }
 
-    private static ConfigRecord CreateSetting(string topic, string name, string value) =>
+    public static ConfigRecord CreateSetting(string topic, string name, string value) =>
         new() { ResourceType = (sbyte)ConfigResourceType.Topic, ResourceName = topic, Name = name, Value = value };
 }

@@ -42,6 +42,7 @@ public sealed class TierMaintenance : IDisposable
     private readonly TimeProvider _time;
     private readonly WatchedTierStore _store;
     private readonly TierContext _context;
+    private readonly TierDescriptions _descriptions;
 
     /// <summary>Each request has its own token, so that one during a deletion causes another pass.</summary>
     private readonly ConcurrentDictionary<Guid, object> _deletedTopics = new();
@@ -90,6 +91,7 @@ public sealed class TierMaintenance : IDisposable
             CopyLimit = quotas.Copies,
             ReadLimit = quotas.Reads,
         };
+        _descriptions = new TierDescriptions(_store, metadata);
         _listingLoop = new TierLoop<Replica>(
             _store, MaxConcurrentListings, replica => replica.TopicPartition.ToString(), time, logger);
         _copyLoop = new TierLoop<Replica>(
@@ -410,6 +412,11 @@ public sealed class TierMaintenance : IDisposable
                 await tier.ExpireAsync(replica.Log, cancellation).ConfigureAwait(false);
             }
 
+            if (tier.Map.Parts.Count > 0)
+            {
+                await _descriptions.UpdateAsync(replica.Id.TopicId, cancellation).ConfigureAwait(false);
+            }
+
             return copied;
         }
         finally
@@ -432,6 +439,7 @@ public sealed class TierMaintenance : IDisposable
         // A later record of the replayed metadata, or a recovery from older metadata, can bring a topic's id back.
         if (_metadata.Current.FindTopic(topicId) is null)
         {
+            _descriptions.Forget(topicId);
             await DeleteObjectsAsync(TierObject.FolderOf(topicId), cancellation).ConfigureAwait(false);
         }
 

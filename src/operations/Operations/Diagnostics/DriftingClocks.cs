@@ -47,7 +47,7 @@ internal sealed class DriftingClocks : ICheck
         return [new(
             Danger.Warning,
             $"The clock of broker {ahead.Id} is at least {seconds} s ahead of that of broker {behind.Id}. "
-                + "Timestamps, retention and schedules then depend on which broker leads.",
+                + "Timestamps and schedules then depend on which broker leads.",
             "Synchronize the clocks of all machines, for example by NTP.")];
     }
 }

@@ -1,5 +1,7 @@
 using System.Net;
 using Milena.Client;
+using Milena.Commands;
+using Milena.Host.Recovery;
 using Milena.Model;
 using Milena.Protocol;
 using Milena.Storage;
@@ -124,6 +126,33 @@ public sealed class TieredLossTests : IAsyncLifetime
         await client.Admin.DeleteRecordsAsync(Partition, before: 5);
 
         Assert.Equal([5, LatestEnd], await ReadOffsetsUpToAsync(LatestEnd));
+    }
+
+    [Fact]
+    public async Task A_new_cluster_adopts_the_topic_and_continues_after_the_store()
+    {
+        await StartNodeAsync();
+        await Wait.UntilAsync(() => Directory.GetFiles(Store, "topic.json", SearchOption.AllDirectories).Length == 1);
+        await _cluster.StopAsync(1);
+        Directory.Delete(Data, recursive: true);
+        await StartNodeAsync();
+        await _cluster.StopAsync(1);
+        using var output = new StringWriter();
+        string[] arguments =
+        [
+            "--data", Data,
+            "--cluster-listen", $"127.0.0.1:{_cluster.ClusterPortOf(1)}",
+            "--set", "remote.log.storage.system.enable=true",
+            "--set", $"milena.tier.url={new Uri(Store).AbsoluteUri}",
+            "--adopt-tiered",
+            "--yes",
+        ];
+
+        Assert.Equal(0, await new RecoverCommand([]).RunAsync(arguments, new Terminal(output, output)));
+
+        Assert.Contains("The tiered topic orders is adopted.", output.ToString());
+        await StartNodeAsync();
+        await AssertLogContinuesAtAsync(StoreEnd);
     }
 
     [Fact]
