@@ -123,7 +123,7 @@ public sealed class TierLoopTests
         var listingCheck = new TierListingCheck(node.Host.Metadata, node.Host.Repairs);
         var upkeep = new TierMaintenance(
             node.Host.Directory, node.Metadata, node.Host.Contact, node.Host.Repairs, listingCheck, store, quotas,
-            TimeSpan.FromHours(1), TimeProvider.System, TimeProvider.System, NullLogger.Instance);
+            TimeSpan.FromHours(1), TimeProvider.System, TimeProvider.System, TimeProvider.System, NullLogger.Instance);
         upkeep.Start();
         return upkeep;
     }
