@@ -11,10 +11,10 @@ namespace Milena.Storage;
 /// </remarks>
 internal sealed class JournalReplay(IDisk disk)
 {
-    private readonly ConcurrentDictionary<long, JournalMarker> _markers = new();
+    private readonly ConcurrentQueue<JournalMarker> _markers = new();
     private readonly Dictionary<string, long> _durableOffsets = [];
 
-    public IReadOnlyList<JournalMarker> Markers => [.. _markers.Values.OrderBy(marker => marker.Key)];
+    public IReadOnlyList<JournalMarker> Markers => [.. _markers.OrderBy(marker => marker.Path, StringComparer.Ordinal)];
 
     /// <summary>An entry begins where its log was durable, so the last one is a checkpoint of that moment.</summary>
     /// <returns>0 if the folder has no entry.</returns>
@@ -25,7 +25,7 @@ internal sealed class JournalReplay(IDisk disk)
     {
         foreach (var marker in disk.Files(folder).Select(JournalMarker.TryParse).OfType<JournalMarker>())
         {
-            _markers[marker.Key] = marker;
+            _markers.Enqueue(marker);
         }
     }
 
@@ -36,12 +36,13 @@ internal sealed class JournalReplay(IDisk disk)
             return;
         }
 
-        var entries = JournalEntry.FindAll(disk.ReadAll(journalPath), _markers.ContainsKey);
+        // A copy of a partition's folder has the same marker as the original.
+        var markersByKey = Markers.ToLookup(marker => marker.Key);
+        var entries = JournalEntry.FindAll(disk.ReadAll(journalPath), markersByKey.Contains);
         foreach (var segmentEntries in entries.GroupBy(entry => entry.Key))
         {
             // Retention may have deleted the segment.
-            var marker = _markers[segmentEntries.Key];
-            if (disk.FileExists(marker.SegmentPath))
+            foreach (var marker in markersByKey[segmentEntries.Key].Where(marker => disk.FileExists(marker.SegmentPath)))
             {
                 RestoreSegment(marker.SegmentPath, segmentEntries.OrderBy(entry => entry.Position));
                 RaiseDurableOffset(marker.Folder, segmentEntries.MaxBy(entry => entry.Position));

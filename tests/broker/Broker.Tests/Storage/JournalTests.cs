@@ -188,6 +188,29 @@ public sealed class JournalTests : IDiskErrorSink, IDisposable
         Assert.Equal(3, recovered.LogEndOffset);
     }
 
+    [Theory]
+    [InlineData("copy-0")]
+    [InlineData("saved-0")]
+    public void A_copy_of_a_folder_takes_no_records_from_the_original(string name)
+    {
+        var log = OpenJournaledLog(0);
+        _directory.Journal.Commit([Append(Append(log))]);
+        var disk = _disk.CopyAfterCrash(new Random(1));
+        var copy = Path.Combine(DataPath, name);
+        disk.CreateFolder(copy);
+        foreach (var path in disk.Files(log.Folder))
+        {
+            var isSegment = path.EndsWith(LogFiles.LogSuffix, StringComparison.Ordinal);
+            var content = isSegment ? disk.ReadAll(path)[..Batches.Plain(valueBytes: 200).Length] : disk.ReadAll(path);
+            disk.SetContent(path, content);
+            disk.SetContent(Path.Combine(copy, Path.GetFileName(path)), content);
+        }
+
+        using var recovered = Load(disk);
+
+        Assert.Equal([3L, 3L], recovered.Logs.Values.Select(each => each.LogEndOffset));
+    }
+
     [Fact]
     public void The_end_of_a_crashed_log_can_be_read_from_the_journal_without_a_replay()
     {
