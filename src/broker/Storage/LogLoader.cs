@@ -117,7 +117,10 @@ internal sealed partial class LogLoader(
     {
         _epochs = LeaderEpochs.Open(_disk, folder, out _epochsDamaged);
         _storedEpochs = _epochs.Starts;
-        if (_epochsDamaged)
+
+        // The file is first synced with the log's first records, so a power cut before that often leaves it empty.
+        var wasNeverFlushed = recovery is { CleanShutdown: false, CheckpointIsLost: false, RecoveryPoint: 0 };
+        if (_epochsDamaged && !wasNeverFlushed)
         {
             StorageEvents.Unreadable(environment.Logger, Path.Combine(folder, LogFiles.LeaderEpochs));
         }
