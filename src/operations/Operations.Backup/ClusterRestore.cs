@@ -61,8 +61,9 @@ public sealed class ClusterRestore(MilenaClient client, IBackupStore store)
         if (!options.TopicsOnly)
         {
             // Without the cluster-wide retention, old records could be deleted during the restore.
-            await ClusterSettings.RestoreAsync(
-                _admin, manifest.Settings ?? [], cluster.Brokers.Count, notes, cancellation).ConfigureAwait(false);
+            var maxReplicas = planner.CanGrow ? int.MaxValue : cluster.Brokers.Count;
+            await ClusterSettings.RestoreAsync(_admin, manifest.Settings ?? [], maxReplicas, notes, cancellation)
+                .ConfigureAwait(false);
         }
 
         var marks = new AppendMarks(_admin, topics, notes);

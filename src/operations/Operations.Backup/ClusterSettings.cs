@@ -60,12 +60,12 @@ internal static class ClusterSettings
         return result;
     }
 
-    /// <param name="brokers">The number of brokers in the cluster.</param>
+    /// <param name="maxReplicas">The most replicas that a topic can have or gain.</param>
     /// <param name="notes">Receives the error messages of rejected changes.</param>
     public static async Task RestoreAsync(
         AdminClient admin,
         IEnumerable<BackupSettings> all,
-        int brokers,
+        int maxReplicas,
         List<string> notes,
         CancellationToken cancellation)
     {
@@ -77,14 +77,14 @@ internal static class ClusterSettings
         IReadOnlyCollection<ConfigChange> ToConfigChanges(BackupSettings saved) =>
             [
                 .. saved.Settings.Where(setting => setting is not { Key: MinInSyncReplicas, Value: "1" })
-                    .Where(setting => !NeedsMoreReplicas(setting, brokers))
+                    .Where(setting => !NeedsMoreReplicas(setting, maxReplicas))
                     .Select(setting => ConfigChange.Set(setting.Key, setting.Value)),
             ];
     }
 
     /// <summary>
-    /// Whether this is a <c>min.insync.replicas</c> above the number of replicas. It is not restored: Kafka would take
-    /// no writes with it, and a lower value would stay when the cluster grows.
+    /// Whether this is a <c>min.insync.replicas</c> above the number of replicas. Kafka would take no writes with
+    /// it, and a lower value would stay when the cluster grows.
     /// </summary>
     public static bool NeedsMoreReplicas(KeyValuePair<string, string> setting, int replicas) =>
         setting.Key == MinInSyncReplicas && int.TryParse(setting.Value, out var number) && number > replicas;

@@ -9,6 +9,9 @@ namespace Milena.Operations.Backup;
 /// <param name="notes">Receives a sentence for each difference from the backup.</param>
 internal sealed class RestorePlanner(AdminClient admin, RestoreOptions options, int brokerCount, List<string> notes)
 {
+    /// <summary>Whether planning has found that the cluster adds replicas to topics as brokers join.</summary>
+    public bool CanGrow { get; private set; }
+
     /// <returns>A plan for each topic that an earlier run has not completed.</returns>
     /// <exception cref="BackupException">An existing topic cannot take the records of the backup.</exception>
     public async Task<List<TopicRestorePlan>> PlanTopicsAsync(List<BackupTopic> topics, CancellationToken cancellation)
@@ -18,7 +21,7 @@ internal sealed class RestorePlanner(AdminClient admin, RestoreOptions options, 
             topic => topic.Existing is { Role: SiteRole.Restoring } existing && existing.IsRestoredFrom(topic.Saved));
         var isSupported = await SupportsAnyTopicAsync(cancellation).ConfigureAwait(false);
         var missing = found.Find(topic => topic.Existing is null).Saved;
-        var canGrow = missing is not null && await SupportsGrowthAsync(missing.Name, cancellation).ConfigureAwait(false);
+        CanGrow = missing is not null && await SupportsGrowthAsync(missing.Name, cancellation).ConfigureAwait(false);
         var plans = new List<TopicRestorePlan>();
         foreach (var (saved, existing) in found)
         {
@@ -29,7 +32,7 @@ internal sealed class RestorePlanner(AdminClient admin, RestoreOptions options, 
             }
 
             var canMark = isSupported && await CanMarkAsync(saved.Name, existing, cancellation).ConfigureAwait(false);
-            plans.Add(PlanTopic(saved, existing, canMark, canGrow));
+            plans.Add(PlanTopic(saved, existing, canMark));
         }
 
         var occupied = plans.FindAll(plan => plan is { Existing.HasRecords: true, IsResumed: false });
@@ -144,7 +147,7 @@ internal sealed class RestorePlanner(AdminClient admin, RestoreOptions options, 
         return isInterrupted || (isAccepted && !wasEmptied);
     }
 
-    private TopicRestorePlan PlanTopic(BackupTopic saved, ExistingTopic? existing, bool canMark, bool canGrow)
+    private TopicRestorePlan PlanTopic(BackupTopic saved, ExistingTopic? existing, bool canMark)
     {
         var isIndexed = IsIndexed(saved, existing);
         if (isIndexed || saved.Settings.ContainsKey(Schedules.TargetSetting))
@@ -155,7 +158,7 @@ internal sealed class RestorePlanner(AdminClient admin, RestoreOptions options, 
         var needsDefinition = existing is null or { HasTemporarySettings: true };
         var plan = new TopicRestorePlan(saved, existing)
         {
-            Definition = needsDefinition ? DefineTopic(saved, canMark, canGrow) : null,
+            Definition = needsDefinition ? DefineTopic(saved, canMark) : null,
             IsIndexed = isIndexed,
             // Release 0.4.0 knows no marks, but keeps the offsets of indexed topics.
             KeepsOffsets = canMark || isIndexed,
@@ -258,7 +261,7 @@ internal sealed class RestorePlanner(AdminClient admin, RestoreOptions options, 
 
     private static bool IsTrue(string? setting) => bool.TryParse(setting, out var isTrue) && isTrue;
 
-    private NewTopic DefineTopic(BackupTopic topic, bool takesHiddenSettings, bool canGrow)
+    private NewTopic DefineTopic(BackupTopic topic, bool takesHiddenSettings)
     {
         var settings = new Dictionary<string, string>(topic.Settings);
         var hidden = takesHiddenSettings ? topic.HiddenSettings : null;
@@ -274,12 +277,16 @@ internal sealed class RestorePlanner(AdminClient admin, RestoreOptions options, 
             notes.Add(
                 $"{topic.Name} has {replicas} in place of {topic.Replicas} replicas, "
                     + "since the cluster has no more brokers.");
+        }
+
+        if (replicas < topic.Replicas && !CanGrow)
+        {
             settings = settings.Where(setting => !ClusterSettings.NeedsMoreReplicas(setting, replicas)).ToDictionary();
         }
 
         var copy = new NewTopic(topic.Name, topic.Partitions.Count, replicas) { Configs = settings };
         var original = topic.HiddenSettings ?? ReadOnlyDictionary<string, string>.Empty;
-        return canGrow ? TopicCopies.Define(copy, topic.Replicas, original, brokerCount) : copy;
+        return CanGrow ? TopicCopies.Define(copy, topic.Replicas, original, brokerCount) : copy;
     }
 
     private void NoteDifferences(TopicRestorePlan plan)
