@@ -40,7 +40,7 @@ internal sealed class LogFlusher(
 
     public bool CanUseJournal =>
         FindJournaledSegment() is { } journaled
-        && journaled.Segment.Size - journaled.DurablePosition <= JournalEntry.MaxBatchBytes;
+        && journaled.Segment.Size - journaled.DurablePosition + journaled.LastFlushBytes <= JournalEntry.MaxBatchBytes;
 
     public void Flush(long upToOffset)
     {
@@ -399,6 +399,7 @@ internal sealed class LogFlusher(
 
             if (_journal.Current is { } journaled && journaled.Segment == segment)
             {
+                journaled.LastFlushBytes = Math.Max(0, endPosition - journaled.DurablePosition);
                 journaled.DurablePosition = Math.Max(journaled.DurablePosition, endPosition);
             }
 

@@ -10,6 +10,7 @@ internal readonly record struct JournaledBytes(JournaledSegment Segment, int End
 internal sealed class JournaledSegment(Segment segment, JournalMarker marker, int durablePosition, int truncations)
 {
     private volatile int _durablePosition = durablePosition;
+    private volatile int _lastFlushBytes;
     private volatile bool _isOpen;
 
     public Segment Segment => segment;
@@ -23,6 +24,9 @@ internal sealed class JournaledSegment(Segment segment, JournalMarker marker, in
 
     /// <summary>The bytes before it are in the synced file, or in the journal.</summary>
     public int DurablePosition { get => _durablePosition; set => _durablePosition = value; }
+
+    /// <summary>What the last flush has made durable. A busy log's flushes are large and small in turns.</summary>
+    public int LastFlushBytes { get => _lastFlushBytes; set => _lastFlushBytes = value; }
 
     /// <summary>Appends a <see cref="JournalEntry"/> with the bytes that are not durable.</summary>
     /// <returns>Null if there are none or too many, or if the file no longer has them.</returns>

@@ -105,6 +105,18 @@ public sealed class JournalTests : IDiskErrorSink, IDisposable
     }
 
     [Fact]
+    public void A_log_returns_to_the_journal_with_its_second_small_flush_after_a_large_one()
+    {
+        var log = OpenJournaledLog(0);
+        log.Append(Batches.Plain(valueBytes: 500_000), 0);
+        Journal.FlushSegment(log);
+
+        Assert.False(Journal.Accepts(Append(log)));
+        Journal.FlushSegment(log);
+        Assert.True(Journal.Accepts(Append(log)));
+    }
+
+    [Fact]
     public void The_journal_stops_growing_and_takes_records_again_after_its_write_back()
     {
         var log = OpenJournaledLog(0);
