@@ -29,16 +29,11 @@ public sealed partial class LogDirectory
 
             RunInParallel(logs, SyncingThreads, log => log.Flusher.PrepareVolumeFlush());
             volume.Sync();
+            RunInParallel(logs, SyncingThreads, log => log.Flusher.OnVolumeSynced());
         }
         catch (Exception error) when (error.IsDiskErrorOrShortage())
         {
             StorageEvents.VolumeNotFlushed(_environment.Logger, FullPath, error.Message);
-            return;
-        }
-
-        foreach (var log in logs)
-        {
-            log.Flusher.OnVolumeSynced();
         }
     }
 }

@@ -76,25 +76,27 @@ internal sealed class LogFlusher(
         }
     }
 
-    /// <summary>All that <see cref="PrepareVolumeFlush"/> has written is durable.</summary>
+    /// <summary>Ends the flush of <see cref="PrepareVolumeFlush"/>, after a sync of the volume. Blocks on the disk.</summary>
     public void OnVolumeSynced()
     {
         lock (_flushLock)
         {
-            if (_volumeFlush is { } prepared && folder.IsUsable)
+            var prepared = _volumeFlush;
+            _volumeFlush = null;
+            if (prepared is null || !TryConfirmRecords(prepared.Flush.Active))
             {
-                folder.IsNew = false;
-                epochs.OnVolumeSynced(prepared.EpochWrites);
-                if (prepared.Joined is { } joined && joined == _journal.Current)
-                {
-                    joined.IsOpen = true;
-                }
-
-                EndFullFlush(prepared.Flush);
-                policy.OnFlushedUntil(prepared.Flush.StartedMs);
+                return;
             }
 
-            _volumeFlush = null;
+            folder.IsNew = false;
+            epochs.OnVolumeSynced(prepared.EpochWrites);
+            if (prepared.Joined is { } joined && joined == _journal.Current)
+            {
+                joined.IsOpen = true;
+            }
+
+            EndFullFlush(prepared.Flush);
+            policy.OnFlushedUntil(prepared.Flush.StartedMs);
         }
     }
 
@@ -350,6 +352,33 @@ internal sealed class LogFlusher(
         WriteSummaryIfOutdated(flush);
         var joined = _journal.CreateMarker(flush.Active, flush.ActiveSize, flush.Truncations, syncsFolder: false);
         return new VolumeFlush(flush, epochWrites, joined);
+    }
+
+    /// <summary>
+    /// Syncs a segment that has just been written back. An earlier sync of the volume may have met its write error, which
+    /// only the file still reports.
+    /// </summary>
+    private bool TryConfirmRecords(Segment segment)
+    {
+        if (!folder.IsUsable || !segment.TryAcquire())
+        {
+            return false;
+        }
+
+        try
+        {
+            segment.File.Sync();
+            return true;
+        }
+        catch (Exception error) when (error.IsDiskErrorOrShortage() || folder.IsClosed)
+        {
+            folder.Fail(error);
+            return false;
+        }
+        finally
+        {
+            segments.Release(segment);
+        }
     }
 
     private FullFlush BeginFullFlush(long upToOffset)

@@ -1,3 +1,4 @@
+using System.Collections.Concurrent;
 using Milena.Model;
 using Milena.Storage;
 using Milena.Support;
@@ -44,10 +45,29 @@ public sealed class JournalTests : IDiskErrorSink, IDisposable
 
         _directory.FlushVolume(logs);
 
-        Assert.DoesNotContain(synced, name => name != "data");
+        Assert.Equal(
+            logs.Select(_ => "00000000000000000000.log"), synced.Where(name => name != Path.GetFileName(DataPath)));
         Assert.All(logs, log => Assert.True(!log.MustFlush && Journal.Accepts(log)));
         using var recovered = Load(_disk.CopyAfterCrash(new Random(1)));
         Assert.All(logs, log => Assert.Equal(1, recovered.Logs[log.TopicPartition].LeaderEpochs.Latest));
+    }
+
+    [Fact]
+    public void A_write_error_that_only_the_segment_reports_fails_a_flush_of_the_volume()
+    {
+        var log = Append(OpenLog(0));
+        _disk.Fault = (operation, path) =>
+        {
+            if (operation == DiskOperation.Sync && path.EndsWith(LogFiles.LogSuffix, StringComparison.Ordinal))
+            {
+                throw new IOException("Input/output error.");
+            }
+        };
+
+        _directory.FlushVolume([log]);
+
+        Assert.True(log.MustFlush);
+        Assert.True(log.HasDiskFailed);
     }
 
     [Fact]
@@ -287,11 +307,16 @@ public sealed class JournalTests : IDiskErrorSink, IDisposable
 
     private Log OpenLog(int partition) => _directory.OpenLog(new TopicPartition("orders", partition), Settings);
 
-    private List<string> RecordSyncs()
+    private ConcurrentQueue<string> RecordSyncs()
     {
-        var synced = new List<string>();
+        var synced = new ConcurrentQueue<string>();
         _disk.Fault = (operation, path) =>
-            synced.AddRange(operation == DiskOperation.Sync ? [Path.GetFileName(path)] : []);
+        {
+            if (operation == DiskOperation.Sync)
+            {
+                synced.Enqueue(Path.GetFileName(path));
+            }
+        };
         return synced;
     }
 
