@@ -171,10 +171,11 @@ public static class MirrorDecisions
                 + "To delete them here, add --delete-topics.");
         }
 
+        var deleted = following.Select(topic => image.FindTopic(topic.Id)).OfType<TopicImage>().ToList();
         return Accept(
             [
-                .. following.Where(topic => image.FindTopic(topic.Id) is not null)
-                    .Select(topic => new RemoveTopicRecord { TopicId = topic.Id }),
+                .. deleted.Select(topic => new RemoveTopicRecord { TopicId = topic.Id }),
+                .. DeletedTopicEpochs.Remember(image, deleted),
                 .. topics.SelectMany(topic => MirrorRecords.Remove(image, topic)),
                 .. following.SelectMany(topic => MirrorRecords.RemoveEpochs(image, topic.Id)),
                 .. MirrorRecords.Remove(image, mirror),

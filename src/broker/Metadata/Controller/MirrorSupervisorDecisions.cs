@@ -137,7 +137,7 @@ internal static class MirrorSupervisorDecisions
         var firstEpochs = topics.ToDictionary(topic => topic.Id, MirrorIdentities.MinLeaderEpoch);
         foreach (var partition in created.Records.OfType<PartitionRecord>())
         {
-            partition.LeaderEpoch = firstEpochs[partition.TopicId];
+            partition.LeaderEpoch = Math.Max(partition.LeaderEpoch, firstEpochs[partition.TopicId]);
         }
 
         return Accept(topics.SelectMany(topic => MirrorRecords.Write(image, topic)).Concat(created.Records), topics);

@@ -17,8 +17,8 @@ internal sealed class TierRecovery(
     private bool _hasStoreResponded;
 
     /// <remarks>
-    /// If other replicas are in sync with this empty replica, the partition really is empty. In leader epoch 0 there
-    /// were no records to lose.
+    /// If other replicas are in sync with this empty replica, the partition really is empty. Under the first leader
+    /// there were no records to lose. A topic that was created again has it in partition epoch 0.
     /// </remarks>
     public bool IsNeeded(PartitionRegistration registration)
     {
@@ -27,7 +27,7 @@ internal sealed class TierRecovery(
             return false;
         }
 
-        var mayHaveLostRecords = registration is { LeaderEpoch: > 0, Isr.Length: 1 };
+        var mayHaveLostRecords = registration is { LeaderEpoch: > 0, PartitionEpoch: > 0, Isr.Length: 1 };
         return mayHaveLostRecords
             && replica.Log is { LogEndOffset: 0, Settings.RemoteStorageEnable: true }
             && replica.History is { Epochs.Latest: null };
