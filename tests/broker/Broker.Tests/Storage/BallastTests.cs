@@ -19,8 +19,8 @@ public sealed class BallastTests : IDisposable
         string[] arguments = ["--node-id", "1", "--data", logs, "--set", $"metadata.log.dir={metadata}"];
         var configuration = NodeConfiguration.Load(CommandLine.Parse(modules: [], arguments), environment: []);
         using var locks = DirectoryLocks.Take([logs, metadata]);
-        using var directories =
-            DataDirectories.Open(configuration, "cluster", locks, NullLoggerFactory.Instance, TimeProvider.System);
+        using var directories = DataDirectories.Open(
+            configuration, "cluster", locks, NullLoggerFactory.Instance, TimeProvider.System, TimeProvider.System);
 
         new Ballast(NullLogger.Instance)
             .AdjustWithMetadata(directories, directories.Logs.All[0], freeBytes: 1 << 30, reserveBytes);
