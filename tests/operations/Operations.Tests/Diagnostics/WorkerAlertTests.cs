@@ -43,6 +43,8 @@ public sealed class WorkerAlertTests(RuledCluster ruled) : IClassFixture<RuledCl
             await File.WriteAllBytesAsync(segment, []);
         }
 
+        // Without its marker, the journal puts none of the records back.
+        Array.ForEach(Directory.GetFiles(Path.Combine(directory, $"{topic}-0"), "*.journal"), File.Delete);
         await broker.RestartAsync();
 
         var alert = await WaitForAlertAsync(node, $"ServiceWarnings lost records of {topic}");
