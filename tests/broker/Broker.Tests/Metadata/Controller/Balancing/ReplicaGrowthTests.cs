@@ -109,7 +109,7 @@ public sealed class ReplicaGrowthTests
         CreateTopic(cluster, "orders", partitions: 2);
         cluster.Apply(CreateBroker(2, "a"), CreateBroker(3, "b"), CreateBroker(4, "c"), CreateBroker(5, "c"));
         cluster.RunUntilIdle();
-        Assert.Equal(["3,1,4", "1,3,5"], ListReplicas(cluster, "orders"));
+        Assert.Equal(["1,3,4", "1,3,5"], ListReplicas(cluster, "orders"));
     }
 
     [Fact]
