@@ -15,15 +15,15 @@ internal sealed class UpgradeLoad : IDisposable
     public const int Partitions = 4;
 
     private const string Group = "billing";
-    private const int MinRecordsPerWait = 1000;
+    private const int MinRecordsPerPartition = 250;
 
     private readonly string _bootstrap;
     private readonly CancellationTokenSource _stop = new();
     private readonly ConcurrentDictionary<TopicPartitionOffset, long> _acknowledged = [];
     private readonly ConcurrentQueue<string> _rejected = [];
+    private readonly ConcurrentDictionary<int, TopicPartitionOffset> _committed = [];
     private readonly Task _writer;
-    private readonly Task<List<TopicPartitionOffset>> _reader;
-    private long _committed;
+    private readonly Task _reader;
 
     // Campaign's static constructor loads the packaged librdkafka rather than an older system version.
     static UpgradeLoad() => RuntimeHelpers.RunClassConstructor(typeof(Campaign).TypeHandle);
@@ -35,16 +35,17 @@ internal sealed class UpgradeLoad : IDisposable
         _reader = Task.Factory.StartNew(ConsumeUntilStopped, TaskCreationOptions.LongRunning);
     }
 
-    /// <summary>Returns when some more records are acknowledged and read.</summary>
+    /// <summary>Returns when the group has committed new records in each partition.</summary>
     public void WaitForMore()
     {
-        var acknowledged = _acknowledged.Count;
-        var committed = Interlocked.Read(ref _committed);
+        var acknowledged = _acknowledged.Keys.ToLookup(offset => offset.Partition.Value, offset => offset.Offset.Value);
+        var wanted = Enumerable.Range(0, Partitions)
+            .Select(partition => acknowledged[partition].DefaultIfEmpty().Max() + MinRecordsPerPartition)
+            .ToList();
         Wait.Until(
             () => _writer.IsCompleted || _reader.IsCompleted
-                || (_acknowledged.Count >= acknowledged + MinRecordsPerWait
-                    && Interlocked.Read(ref _committed) >= committed + MinRecordsPerWait),
-            () => $"more records than {acknowledged} acknowledged and {committed} read; now {_acknowledged.Count} and {_committed}");
+                || _committed.Count(pair => pair.Value.Offset.Value >= wanted[pair.Key]) == Partitions,
+            () => $"commits of the offsets {string.Join(", ", wanted)}; now {string.Join(", ", _committed.Values)}");
         // Neither ends by itself, unless it has failed.
         Assert.Null(_writer.Exception ?? _reader.Exception);
     }
@@ -57,7 +58,7 @@ internal sealed class UpgradeLoad : IDisposable
     {
         _stop.Cancel();
         _writer.GetAwaiter().GetResult();
-        var committed = _reader.GetAwaiter().GetResult();
+        _reader.GetAwaiter().GetResult();
         Assert.Empty(_rejected);
 
         using var consumer = new ConsumerBuilder<Ignore, long>(
@@ -68,7 +69,7 @@ internal sealed class UpgradeLoad : IDisposable
                 EnableAutoCommit = false,
                 EnablePartitionEof = true,
             }).Build();
-        Assert.Equal(Partitions, committed.Count);
+        var committed = _committed.Values;
         Assert.Equal(
             committed.OrderBy(offset => offset.Partition.Value),
             consumer.Committed(committed.Select(offset => offset.TopicPartition), Wait.Timeout)
@@ -144,8 +145,7 @@ internal sealed class UpgradeLoad : IDisposable
         }
     }
 
-    /// <returns>The last offsets that the cluster has taken.</returns>
-    private List<TopicPartitionOffset> ConsumeUntilStopped()
+    private void ConsumeUntilStopped()
     {
         using var consumer = new ConsumerBuilder<Ignore, long>(
             new ConsumerConfig
@@ -156,7 +156,6 @@ internal sealed class UpgradeLoad : IDisposable
                 AutoOffsetReset = AutoOffsetReset.Earliest
             }).Build();
         consumer.Subscribe(Topic);
-        var committedOffsets = new Dictionary<TopicPartition, TopicPartitionOffset>();
         var read = 0;
         while (!_stop.IsCancellationRequested)
         {
@@ -166,28 +165,26 @@ internal sealed class UpgradeLoad : IDisposable
             }
 
             read++;
-            if (read % 100 == 0 && TryCommit(consumer, committedOffsets))
+            if (read % 100 == 0)
             {
-                Interlocked.Exchange(ref _committed, read);
+                TryCommit(consumer);
             }
         }
 
-        Wait.Until(() => TryCommit(consumer, committedOffsets), () => "the last offsets are committed");
+        Wait.Until(() => TryCommit(consumer), () => "the last offsets are committed");
         consumer.Close();
-        return [.. committedOffsets.Values];
     }
 
     /// <summary>Commits what was read since the last time.</summary>
     /// <returns>False if the commit wasn't acknowledged because the coordinator is moving.</returns>
-    private static bool TryCommit(
-        IConsumer<Ignore, long> consumer, Dictionary<TopicPartition, TopicPartitionOffset> committedOffsets)
+    private bool TryCommit(IConsumer<Ignore, long> consumer)
     {
         try
         {
             // Partitions without anything new have no offset in the response.
             foreach (var offset in consumer.Commit().Where(partitionOffset => partitionOffset.Offset != Offset.Unset))
             {
-                committedOffsets[offset.TopicPartition] = offset;
+                _committed[offset.Partition.Value] = offset;
             }
 
             return true;
