@@ -70,7 +70,7 @@ public sealed class MilenaNode : IAsyncDisposable
     /// <summary>The state of this node as its health endpoints report it.</summary>
     public NodeHealth Health => new(() => _services.Problems, [.. Context.All<IHealthCheck>()], Context.Broker?.Health)
     {
-        DrainGuard = Context.Configuration.IsStrict ? new DrainGuard(Context.Http.Security) : null,
+        Guard = new MetricsGuard(Context.Configuration.MetricsNeedLogin, Context.Http.Security),
     };
 
     public ActorSystem System => Context.Cluster.System;

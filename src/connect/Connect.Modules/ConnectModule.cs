@@ -17,6 +17,9 @@ public sealed class ConnectModule(params string[] connectors) : NodeModule
 
     private const string PluginPathKey = "milena.connect.plugin-path";
 
+    /// <summary>Takes only <c>true</c>, which confines connectors also where nothing else does.</summary>
+    private const string StrictFilesKey = "milena.connect.files.strict";
+
     private static readonly SettingSection WorkerSection = new("connect");
 
     public static ServicePort Port { get; } = new("connect", "connectors", 8083, "connectors are managed over HTTP")
@@ -27,13 +30,16 @@ public sealed class ConnectModule(params string[] connectors) : NodeModule
     public override IReadOnlyList<ServicePort> Ports => [Port];
 
     public override IReadOnlyList<string> Keys =>
-        [PluginPathKey, AllowedFolders.FoldersKey, AllowedFolders.StrictKey, .. HubSettings.Keys];
+        [PluginPathKey, AllowedFolders.FoldersKey, StrictFilesKey, .. HubSettings.Keys];
 
     public override IEnumerable<(string Alias, string Key)> Aliases => [("plugin.path", PluginPathKey)];
 
     public override IReadOnlyList<SettingSection> Sections => [WorkerSection];
 
     public override IReadOnlyList<string> Meters => [ConnectMetrics.Name];
+
+    /// <summary>The folder of confined connectors, unless the settings list others.</summary>
+    public static string GetDefaultFolder(NodeConfiguration node) => Path.Combine(node.FirstDirectory, "files");
 
     /// <summary>
     /// Loads the assemblies on demand, so that a node without connectors keeps none of them in memory.
@@ -53,10 +59,17 @@ public sealed class ConnectModule(params string[] connectors) : NodeModule
             folders = [Path.Combine(firstDataDirectory, "plugins")];
         }
 
+        if (!given.Own.Flag(StrictFilesKey, @default: true))
+        {
+            throw new StartupException(
+                $"{StrictFilesKey} cannot be false. List the folders of all connectors in {AllowedFolders.FoldersKey}, "
+                    + "and remove the setting.");
+        }
+
         return new ConnectSettings(workerSettings, folders, HubSettings.Read(given.Own))
         {
             FileFolders = SettingValues.Paths(given.Own.GetValueOrDefault(AllowedFolders.FoldersKey, "")),
-            HasStrictFolders = given.Own.Flag(AllowedFolders.StrictKey, false),
+            IsAlwaysConfined = given.Own.ContainsKey(StrictFilesKey),
         };
     }
 
@@ -92,7 +105,7 @@ public sealed record ConnectSettings(
 {
     internal IReadOnlyList<string> FileFolders { get; init; } = [];
 
-    internal bool HasStrictFolders { get; init; }
+    internal bool IsAlwaysConfined { get; init; }
 
     /// <summary>
     /// The config, offset and status topics, in that order. Without worker settings only constants are read, which
@@ -102,16 +115,17 @@ public sealed record ConnectSettings(
         ? [ConnectOptions.DefaultConfigTopic, ConnectOptions.DefaultOffsetTopic, ConnectOptions.DefaultStatusTopic]
         : ReadStateTopics();
 
-    /// <returns>Null if file access is unrestricted: the node has neither authentication nor folder settings.</returns>
-    internal AllowedFolders? CreateAllowedFolders(bool hasLogins, bool isStrictNode)
+    /// <returns>Null if only this machine reaches the node, and it has neither logins nor folder settings.</returns>
+    internal AllowedFolders? CreateAllowedFolders(NodeConfiguration node, bool hasLogins)
     {
-        if (isStrictNode)
+        if (FileFolders.Count > 0)
         {
-            return new AllowedFolders(FileFolders, isStrict: true) { ConfinesLinks = true };
+            return new AllowedFolders(FileFolders);
         }
 
-        var isConfined = hasLogins || HasStrictFolders || FileFolders.Count > 0;
-        return isConfined ? new AllowedFolders(FileFolders, HasStrictFolders) : null;
+        // Any open port counts, because SQL, the console and a write to the config topic create connectors too.
+        var isConfined = hasLogins || node.AllowOpenListeners || IsAlwaysConfined;
+        return isConfined ? new AllowedFolders([ConnectModule.GetDefaultFolder(node)]) : null;
     }
 
     private string[] ReadStateTopics()

@@ -179,8 +179,7 @@ public sealed record ConnectOptions
 
     /// <summary>
     /// Returns a user's permissions. If it is set, a connector uses only the topics that its owner may use, and only
-    /// readers of these topics see the texts of its status. Nor can its owner have the worker's registry credentials
-    /// sent to another registry.
+    /// readers of these topics see the texts of its status.
     /// </summary>
     public Func<Requester, HttpCaller>? GetUserPermissions { get; init; }
 

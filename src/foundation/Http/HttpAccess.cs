@@ -17,7 +17,7 @@ public sealed record HttpSecurity
     /// <summary>
     /// The host names under which browsers are served, besides the local ones. A leading asterisk matches any text.
     /// </summary>
-    /// <remarks>If there are none, only ports on loopback addresses check the name.</remarks>
+    /// <remarks>If there are none, ports with logins or TLS do not check the name.</remarks>
     public IReadOnlyList<string> AllowedHosts { get; init; } = [];
 
     /// <summary>Null for a port that lets in every client.</summary>

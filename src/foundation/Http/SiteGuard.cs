@@ -24,11 +24,9 @@ internal sealed class SiteGuard
 
         // Under a foreign name, a browser has no credentials for this port, and rejects its certificate.
         var isUnprotected = security is { Logins: null, Tls: null };
-        // Only the operator knows the names of other addresses.
-        var isLoopback = IPAddress.IsLoopback(listen);
-        _checksHostOfBrowsers = security.AllowedHosts.Count > 0 || (isLoopback && isUnprotected);
+        _checksHostOfBrowsers = security.AllowedHosts.Count > 0 || isUnprotected;
         // Pages are for browsers, so there is no need to recognize one.
-        _checksHostOfAllClients = isLoopback && api.Pages is not null;
+        _checksHostOfAllClients = IPAddress.IsLoopback(listen) && api.Pages is not null;
     }
 
     /// <exception cref="RejectedException">The request may come from another site's page.</exception>

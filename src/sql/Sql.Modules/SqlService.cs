@@ -133,7 +133,7 @@ internal sealed class SqlService(
     private SqlOptions WithNodeSettings(SqlOptions options) => WithConnectWorker(options) with
     {
         NodesHandler = Node.Http.PeerHandler,
-        GetUserPermissions = Node.Configuration.IsStrict ? Node.Http.CallerOf : null,
+        GetUserPermissions = Node.Http.AppliesAcls ? Node.Http.CallerOf : null,
         IdentitySlot = () => Node.IdentitySlot,
         FindCoordinatorProblem = Node.FindCoordinatorProblem,
         ObserveTopicSettings = ObserveTopicSettings,

@@ -71,7 +71,7 @@ public sealed class ServiceNode : IAsyncDisposable
             ]);
         var configuration = cluster[1].Context.Configuration;
         var health = await HealthEndpoints.StartAsync(
-            configuration.MetricsListen!, configuration.Http.AllowedHosts, NullLoggerFactory.Instance);
+            configuration.MetricsListen!, configuration, NullLoggerFactory.Instance);
         return new ServiceNode(cluster, health);
     }
 

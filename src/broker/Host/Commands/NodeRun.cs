@@ -137,6 +137,6 @@ public static class NodeRun
             return null;
         }
 
-        return await HealthEndpoints.StartAsync(address, configuration.Http.AllowedHosts, logs);
+        return await HealthEndpoints.StartAsync(address, configuration, logs);
     }
 }

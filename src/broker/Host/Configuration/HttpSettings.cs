@@ -12,6 +12,9 @@ public sealed record HttpSettings(IReadOnlyList<string> Authentication, bool Has
     /// <inheritdoc cref="Http.HttpSecurity.AllowedHosts"/>
     public IReadOnlyList<string> AllowedHosts { get; init; } = [];
 
+    /// <summary>The Kafka listener whose users and certificates the services take; null for the broker's.</summary>
+    internal Listener? Listener { get; init; }
+
     /// <exception cref="StartupException">A setting has an invalid value.</exception>
     public static HttpSettings Read(IReadOnlyDictionary<string, string> own)
     {

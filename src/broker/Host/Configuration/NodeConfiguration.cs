@@ -47,8 +47,7 @@ public sealed record NodeConfiguration
         ClusterTlsName = ClusterTlsSettings.ReadNodeName(settings);
         RemotingListener = hasBroker ? ClusterTlsSettings.ReadRemotingListener(settings, ClusterTls, Listeners) : null;
         _fileSettings = given.File.Settings;
-        AllowOpenListeners = settings.Flag(NodeKeys.AllowOpenListeners, @default: true);
-        IsStrict = settings.Flag(NodeKeys.StrictSecurity, @default: false);
+        AllowOpenListeners = settings.Flag(NodeKeys.AllowOpenListeners, @default: false);
         Tier = KafkaSettings.ReadTier(given);
         Audit = AuditSettings.Read(settings);
         Kafka = KafkaSettings.Complete(given, NodeId, Audit);
@@ -81,6 +80,7 @@ public sealed record NodeConfiguration
                 $"This node would serve nothing: it lacks the role '{NodeRoles.Broker}', and each address is switched off.");
         }
 
+        Http = ListenerLogins.ApplyToHttp(this, settings);
         if (WantsChild(given))
         {
             Part = NodePart.Parent;
@@ -91,7 +91,7 @@ public sealed record NodeConfiguration
         Limits = BrokerLimits.Read(settings, Heap?.BrokerBytes ?? ServiceMemory.HeapBytes);
         _moduleSettings = [.. modules.Select(module => module.ReadSettings(given)).OfType<object>()];
         Warnings = given.Warnings;
-        StrictSecurity.Check(this);
+        StrictSecurity.Check(this, settings);
     }
 
     public IReadOnlyList<NodeModule> Modules { get; }
@@ -149,8 +149,15 @@ public sealed record NodeConfiguration
     /// <summary>Whether a listener that other machines can reach may accept unauthenticated clients.</summary>
     public bool AllowOpenListeners { get; }
 
-    /// <summary>Whether the node follows the rules of <see cref="NodeKeys.StrictSecurity"/>.</summary>
-    public bool IsStrict { get; }
+    /// <summary>Whether a listener needs a login, or an authorizer is set. All other ports then need a login.</summary>
+    public bool IsSecured =>
+        NodeAuthorizer.IsEnabled(Kafka) || Listeners.Any(listener => ListenerLogins.RequiresLogin(listener, Kafka));
+
+    /// <summary>Always true.</summary>
+    public bool IsStrict { get; } = true;
+
+    /// <summary>Whether the metrics port shows only the status codes of probes to a client without a login.</summary>
+    internal bool MetricsNeedLogin => IsSecured || Http.Authentication.Count > 0;
 
     public StaticSettings Kafka { get; private init; }
 
@@ -173,7 +180,7 @@ public sealed record NodeConfiguration
 
     public NewClusterSettings NewCluster { get; }
 
-    public HttpSettings Http { get; }
+    public HttpSettings Http { get; internal init; }
 
     /// <summary>Null where nothing is audited.</summary>
     public AuditSettings? Audit { get; }

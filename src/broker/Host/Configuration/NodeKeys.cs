@@ -60,7 +60,10 @@ public static class NodeKeys
     public const string Loggers = "milena.loggers";
     public const string LogFormat = "milena.log-format";
     public const string AllowOpenListeners = "milena.allow-open-listeners";
-    public const string StrictSecurity = Security.SecurityGaps.StrictSetting;
+
+    /// <summary>Takes only <c>true</c>, which files from <c>milena secure init</c> have.</summary>
+    public const string StrictSecurity = "milena.security.strict";
+
     public const string ClusterTls = "milena.cluster-tls";
 
     /// <summary>The DNS name that a certificate needs to count as a node's.</summary>

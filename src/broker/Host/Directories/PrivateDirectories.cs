@@ -19,7 +19,7 @@ internal static partial class PrivateDirectories
         {
             try
             {
-                Protect(path, configuration.IsStrict);
+                Protect(path);
             }
             catch (Exception e) when (e is IOException or UnauthorizedAccessException)
             {
@@ -33,30 +33,33 @@ internal static partial class PrivateDirectories
     }
 
     /// <summary>Creates a missing directory for the node's account alone.</summary>
-    /// <param name="closesExisting">Whether an existing directory loses its permissions for other accounts.</param>
-    public static void Protect(string path, bool closesExisting)
+    public static void Create(string path)
+    {
+        if (!OperatingSystem.IsWindows())
+        {
+            Directory.CreateDirectory(path, OfOwner);
+        }
+    }
+
+    private static void Protect(string path)
     {
         if (OperatingSystem.IsWindows())
         {
             return;
         }
 
-        if (!Directory.Exists(path))
-        {
-            Directory.CreateDirectory(path, OfOwner);
-            return;
-        }
+        Create(path);
 
         // The sticky bit marks a directory that accounts share, such as /tmp.
         var mode = File.GetUnixFileMode(path);
-        if (closesExisting && (mode & OfOthers) != 0 && !mode.HasFlag(UnixFileMode.StickyBit))
+        if ((mode & OfOthers) != 0 && !mode.HasFlag(UnixFileMode.StickyBit))
         {
             File.SetUnixFileMode(path, mode & ~OfOthers);
         }
     }
 
     /// <summary>Whether every account can enter the directory and all of its parents.</summary>
-    public static bool IsOpenToAll(string path)
+    private static bool IsOpenToAll(string path)
     {
         if (OperatingSystem.IsWindows())
         {

@@ -10,8 +10,8 @@ namespace Milena.Host.Health;
 /// HTTP paths for operators and their tools: probes, restart safety, decommission progress and draining.
 /// </summary>
 /// <remarks>
-/// The endpoints outlive the node instances of the process, and report when a node is starting or restarting. Any
-/// client that reaches the port can drain the node, so the endpoints are off unless an address is configured.
+/// The endpoints outlive the node instances of the process, and report when a node is starting or restarting.
+/// They are off unless an address is configured.
 /// </remarks>
 public sealed class HealthEndpoints : IAsyncDisposable
 {
@@ -52,15 +52,15 @@ public sealed class HealthEndpoints : IAsyncDisposable
 
     /// <exception cref="StartupException">The address cannot be listened on.</exception>
     public static Task<HealthEndpoints> StartAsync(HostPort listen, ILoggerFactory logs) =>
-        StartAsync(listen, [], logs);
+        StartAsync(listen, configuration: null, logs);
 
-    /// <param name="allowedHosts">See <see cref="HttpSecurity.AllowedHosts"/>.</param>
+    /// <param name="configuration">Null for the defaults.</param>
     /// <exception cref="StartupException">The address cannot be listened on.</exception>
     internal static async Task<HealthEndpoints> StartAsync(
-        HostPort listen, IReadOnlyList<string> allowedHosts, ILoggerFactory logs)
+        HostPort listen, NodeConfiguration? configuration, ILoggerFactory logs)
     {
-        var security = new HttpSecurity { AllowedHosts = allowedHosts };
-        var paths = new HealthPaths();
+        var security = new HttpSecurity { AllowedHosts = configuration?.Http.AllowedHosts ?? [] };
+        var paths = new HealthPaths(needsLogin: configuration is { MetricsNeedLogin: true });
         // Allow any media type: probes send all kinds of headers, and evaluate only the status code.
         var api = new HttpApi("health endpoint", [], routes => routes.Map("{**path}", paths.RespondAsync))
         {

@@ -9,7 +9,8 @@ using Milena.Host.Metrics;
 namespace Milena.Host.Health;
 
 /// <summary>Serves the requests of <see cref="HealthEndpoints"/>.</summary>
-internal sealed class HealthPaths
+/// <param name="needsLogin">See <see cref="Configuration.NodeConfiguration.MetricsNeedLogin"/>.</param>
+internal sealed class HealthPaths(bool needsLogin)
 {
     /// <summary>
     /// How long a probe waits for a new result before it gets the last one. Kubernetes gives a probe one second.
@@ -44,10 +45,45 @@ internal sealed class HealthPaths
 
     private string[] StartingReasons => Wait?.Reason is { } reason ? ["It starts", reason] : ["It starts"];
 
-    public Task RespondAsync(HttpContext context)
+    public async Task RespondAsync(HttpContext context)
     {
         var request = context.Request;
-        return (request.Path.Value?.TrimEnd('/'), request.Method) switch
+        var path = request.Path.Value?.TrimEnd('/');
+        var node = _node;
+
+        // A node that starts cannot check a login yet, and probes send none.
+        if (needsLogin && (node is null || request.Headers.Authorization.Count == 0))
+        {
+            var isUp = HttpMethods.IsGet(request.Method) ? Probe(path, node) : null;
+            if (isUp is not null || node is null)
+            {
+                await WriteEmptyResponseAsync(context, ToStatusCode(isUp == true));
+                return;
+            }
+        }
+
+        if (node is not null)
+        {
+            await node.Guard.AuthorizeAsync(context);
+        }
+
+        await RouteAsync(context, path, node);
+    }
+
+    /// <returns>Null if the path is no probe.</returns>
+    private static bool? Probe(string? path, NodeHealth? node) => path switch
+    {
+        "/health/live" => true,
+        "/health/startup" => node is not null,
+        "/health/ready" => node is not null && node.NotReady().IsEmpty,
+        "/health/safe-to-restart" => node is not null && node.SafeToRestart().IsSafe,
+        _ => null,
+    };
+
+    /// <param name="node">The node that has authorized the request.</param>
+    private Task RouteAsync(HttpContext context, string? requestPath, NodeHealth? node)
+    {
+        return (requestPath, context.Request.Method) switch
         {
             ("/health/live", "GET") => WriteProbeResultAsync(context, isUp: true, reasons: []),
             ("/health/startup", "GET") when _node is null =>
@@ -60,8 +96,8 @@ internal sealed class HealthPaths
                 WriteEmptyResponseAsync(context, StatusCodes.Status404NotFound),
             ("/decommission", "GET") => WriteDecommissionProgressAsync(context),
             ("/drain", "GET") => WriteDrainStateAsync(context, StatusCodes.Status200OK),
-            ("/drain", "POST") => ChangeDrainStateAsync(context, broker => broker.Drain()),
-            ("/drain", "DELETE") => ChangeDrainStateAsync(context, broker => broker.Return()),
+            ("/drain", "POST") => ChangeDrainStateAsync(context, node, broker => broker.Drain()),
+            ("/drain", "DELETE") => ChangeDrainStateAsync(context, node, broker => broker.Return()),
             ({ } path, _) when All.Contains(path) =>
                 WriteEmptyResponseAsync(context, StatusCodes.Status405MethodNotAllowed),
             _ => WriteEmptyResponseAsync(context, StatusCodes.Status404NotFound),
@@ -136,15 +172,10 @@ internal sealed class HealthPaths
         });
     }
 
-    private async Task ChangeDrainStateAsync(HttpContext context, Func<BrokerHealth, Task<bool>> change)
+    private async Task ChangeDrainStateAsync(
+        HttpContext context, NodeHealth? node, Func<BrokerHealth, Task<bool>> change)
     {
-        var isDone = false;
-        if (_node is { Broker: { } broker } node)
-        {
-            await (node.DrainGuard?.AuthorizeAsync(context) ?? Task.CompletedTask);
-            isDone = await change(broker);
-        }
-
+        var isDone = node?.Broker is { } broker && await change(broker);
         await WriteDrainStateAsync(context, ToStatusCode(isDone));
     }
 

@@ -13,8 +13,7 @@ namespace Milena.Host.Health;
 public sealed record NodeHealth(
     Func<IEnumerable<string>> Problems, IReadOnlyList<IHealthCheck> Checks, BrokerHealth? Broker)
 {
-    /// <summary>Null if every client of the metrics port may drain the node.</summary>
-    internal DrainGuard? DrainGuard { get; init; }
+    internal MetricsGuard Guard { get; init; } = new(needsLogin: false, security: null);
 
     /// <summary>The first reason why the node is not ready for clients; empty if it is ready.</summary>
     public ImmutableArray<string> NotReady() => [.. Problems().Take(1)];

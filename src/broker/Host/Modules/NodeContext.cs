@@ -101,7 +101,6 @@ public sealed class NodeContext
     /// <summary>Lists the warnings of the services in this process and in its child.</summary>
     public IReadOnlyList<ServiceWarning> ListServiceWarnings() =>
     [
-        .. (Cluster as Remote.RemoteCluster)?.Warnings ?? [],
         .. All<OnDemandService>().SelectMany(service => service.ListServerWarnings()),
         .. Child?.Status?.Warnings ?? [],
         .. _ports.Values.Select(port => port.Notice).OfType<ServiceWarning>(),

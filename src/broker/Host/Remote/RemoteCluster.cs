@@ -77,8 +77,6 @@ internal sealed partial class RemoteCluster : IClusterAccess, INodeService
 
     public NodeHttp Http => _security.Http;
 
-    public IReadOnlyList<ServiceWarning> Warnings => _security.SharedLogin?.Warnings ?? [];
-
     public bool ReportsForCluster => true;
 
     public bool MayHaveTopic(string name) => true;
@@ -165,9 +163,10 @@ internal sealed partial class RemoteCluster : IClusterAccess, INodeService
                 await authorizer.RefreshAsync(_client.Admin, cluster, cancellation);
             }
 
-            if (_security.SharedLogin is { } sharedLogin)
+            if (_security.SharedLogin is { } sharedLogin
+                && await sharedLogin.BypassesAclsAsync(_client.Admin, cluster, cancellation))
             {
-                await sharedLogin.RefreshAsync(_client.Admin, cluster, cancellation);
+                _terminator.FailAsMisconfigured(SharedLoginCheck.Refusal);
             }
 
             await LearnIdentitySlotAsync(cancellation);

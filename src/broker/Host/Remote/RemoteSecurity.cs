@@ -26,12 +26,6 @@ internal sealed partial class RemoteSecurity
             _groups = ldap?.Groups;
             Authorizer = new RemoteAuthorizer(_groups);
         }
-        else if (configuration.IsStrict)
-        {
-            throw new StartupException(
-                $"All users of this node would have the permissions of its own user, which {NodeKeys.StrictSecurity} refuses. "
-                    + "Set authorizer.class.name as on the brokers.");
-        }
 
         _audit = configuration.Audit is { } audit ? new AuditTrail(audit.Topic, audit.Events, time) : null;
         var authorizer = (IAuthorizer?)Authorizer ?? AllowAllAuthorizer.Instance;
@@ -48,6 +42,10 @@ internal sealed partial class RemoteSecurity
         if (Http.HasLogins && Authorizer is null)
         {
             UsersShareRights(log);
+        }
+
+        if (Authorizer is null && (Http.HasLogins || remote.MayLogIn))
+        {
             SharedLogin = new SharedLoginCheck(time);
         }
     }
@@ -55,7 +53,7 @@ internal sealed partial class RemoteSecurity
     /// <summary>Null if all users have the permissions of the node's own user.</summary>
     public RemoteAuthorizer? Authorizer { get; }
 
-    /// <summary>Null unless users log in, and then share the permissions of the node's own user.</summary>
+    /// <summary>Null if the node applies the ACLs, or has no logins at all.</summary>
     public SharedLoginCheck? SharedLogin { get; }
 
     public NodeHttp Http { get; }

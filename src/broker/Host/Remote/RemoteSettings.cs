@@ -45,6 +45,7 @@ public sealed class RemoteSettings
 
         var security = SecurityOptions.From(FindSetting);
         Security = new ClientSecurity(security);
+        MayLogIn = security.Sasl is not null || security.Tls is not null;
         if (security.Tls is { } tls)
         {
             // Use the same trust store for HTTP, because a cluster's services usually share the brokers' CA.
@@ -58,6 +59,9 @@ public sealed class RemoteSettings
     public string Servers { get; }
 
     internal ClientSecurity Security { get; }
+
+    /// <summary>Whether the node has SASL, or TLS, in which it may present a certificate.</summary>
+    internal bool MayLogIn { get; }
 
     /// <summary>Whether the node logs in to the services of other nodes.</summary>
     internal bool HasServiceLogin => FindSetting("basic.auth.user.info") is not null;

@@ -26,7 +26,7 @@ internal sealed class ServiceDirectory(int nodeId, IDisposable directoryLock) : 
         IDisposable? directoryLock = null;
         try
         {
-            PrivateDirectories.Protect(path, closesExisting: false);
+            PrivateDirectories.Create(path);
             disk.CreateFolder(path);
             directoryLock = disk.TryLock(Path.Combine(path, LogDirectory.LockFile))
                 ?? throw new StartupException(

@@ -48,7 +48,7 @@ internal static class NodeAuthorizer
     /// </exception>
     /// <param name="auditTopic">Null if auditing is off.</param>
     /// <param name="directory">The users' LDAP groups; null if groups come only from token claims.</param>
-    /// <param name="protectedTopics">Null if wildcards and prefixes cover the services' topics.</param>
+    /// <param name="protectedTopics">Null if no topics belong to services.</param>
     public static IAuthorizer Of(
         StaticSettings settings,
         MetadataStore metadata,

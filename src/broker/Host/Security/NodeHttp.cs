@@ -19,7 +19,7 @@ namespace Milena.Host;
 /// <summary>Authentication and TLS for the node's HTTP services, and for the requests between them.</summary>
 /// <remarks>
 /// The services are configured like a Kafka listener named <c>HTTP</c>: <c>listener.name.http.*</c> settings override
-/// the broker-wide ones.
+/// those of <see cref="HttpSettings.Listener"/> and the broker-wide ones.
 /// </remarks>
 public sealed class NodeHttp
 {
@@ -139,9 +139,13 @@ public sealed class NodeHttp
         };
     }
 
+    /// <summary>Whether every client of the services needs a password, a token or a certificate.</summary>
+    internal static bool RequiresLogin(NodeConfiguration configuration) =>
+        configuration.Http.Authentication.Count > 0 || CertificatesOf(configuration) == ClientCertificates.Required;
+
     /// <summary>
     /// Determines whether clients must present a certificate. As with Kafka's SASL listeners, the broker-wide
-    /// <c>ssl.client.auth</c> is ignored if another authentication scheme is enabled.
+    /// <c>ssl.client.auth</c> is ignored if users have chosen another authentication scheme.
     /// </summary>
     internal static ClientCertificates CertificatesOf(NodeConfiguration configuration)
     {
@@ -150,10 +154,10 @@ public sealed class NodeHttp
             return ClientCertificates.None;
         }
 
-        var clientAuth = configuration.Kafka.FindSet(ListenerSettings.NameOf(Listener, "ssl.client.auth"));
-        if (clientAuth is null && configuration.Http.Authentication.Count == 0)
+        var clientAuth = FindPrefixedSetting(configuration, "ssl.client.auth", mechanism: null);
+        if (configuration.Http is { Authentication: [] } or { Listener.HasSasl: false })
         {
-            clientAuth = configuration.Kafka.FindSet("ssl.client.auth");
+            clientAuth ??= configuration.Kafka.FindSet("ssl.client.auth");
         }
 
         return clientAuth switch
@@ -171,6 +175,9 @@ public sealed class NodeHttp
     internal CertificateUse? CertificateUse => _tls is null ? null : CertificateUse.Of(Listener, _tls);
 
     public bool HasLogins => _logins is not null;
+
+    /// <summary>Whether users of the services have different permissions.</summary>
+    public bool AppliesAcls => HasLogins && _authorizer != AllowAllAuthorizer.Instance;
 
     /// <summary>How a token's claims map to a user and groups; null if authentication is off.</summary>
     public TokenRules? TokenRules { get; }
@@ -210,17 +217,21 @@ public sealed class NodeHttp
             new HttpHandlerOptions { ConnectionLifetime = Timeout.InfiniteTimeSpan, Tls = tls });
 
     /// <summary>The most specific value wins: the mechanism's, the listener's, the broker's, the default.</summary>
-    private static string? FindListenerSetting(NodeConfiguration configuration, string name, string? mechanism)
-    {
-        var settings = configuration.Kafka;
-        if (mechanism is not null && settings.FindSet(ListenerSettings.NameOf(Listener, name, mechanism)) is { } value)
-        {
-            return value;
-        }
+    private static string? FindListenerSetting(NodeConfiguration configuration, string name, string? mechanism) =>
+        FindPrefixedSetting(configuration, name, mechanism)
+        ?? configuration.Kafka.FindSet(name)
+        ?? SettingTable.Broker.Find(name)?.Default;
 
-        return settings.FindSet(ListenerSettings.NameOf(Listener, name))
-            ?? settings.FindSet(name)
-            ?? SettingTable.Broker.Find(name)?.Default;
+    private static string? FindPrefixedSetting(NodeConfiguration configuration, string name, string? mechanism)
+    {
+        return FindFor(Listener) ?? (configuration.Http.Listener is { } listener ? FindFor(listener.Name) : null);
+
+        string? FindFor(string prefix)
+        {
+            var settings = configuration.Kafka;
+            var value = mechanism is null ? null : settings.FindSet(ListenerSettings.NameOf(prefix, name, mechanism));
+            return value ?? settings.FindSet(ListenerSettings.NameOf(prefix, name));
+        }
     }
 
     private SslServerAuthenticationOptions CreateServerTlsOptions(string host) => _tls!.OptionsFor(

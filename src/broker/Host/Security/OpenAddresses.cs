@@ -7,11 +7,13 @@ using Milena.Network;
 namespace Milena.Host;
 
 /// <summary>
-/// Finds the addresses that other machines can use without authentication. Each causes a warning at every start, or
-/// fails the start if <c>milena.allow-open-listeners</c> is false.
+/// Finds the addresses that other machines can use without authentication. Each fails the start, or only causes a
+/// warning if <c>milena.allow-open-listeners</c> is true.
 /// </summary>
 internal sealed class OpenAddresses(NodeConfiguration configuration, ILogger log)
 {
+    private const string HttpRemedy = $"set {NodeKeys.HttpAuthentication}=basic, or let it listen on 127.0.0.1";
+
     /// <summary>Checks all addresses except the Kafka listeners, which <see cref="ListenerSecurity"/> checks.</summary>
     /// <exception cref="StartupException">An address is open although that is forbidden.</exception>
     public void CheckNonKafkaAddresses()
@@ -19,9 +21,8 @@ internal sealed class OpenAddresses(NodeConfiguration configuration, ILogger log
         CheckClusterAddresses();
         CheckRemotingListener();
         CheckMetricsAddress();
-        var certificates = NodeHttp.CertificatesOf(configuration);
-        CheckForwardedPermissions(certificates);
-        CheckServicePorts(certificates);
+        CheckForwardedPermissions();
+        CheckServicePorts();
     }
 
     /// <summary>Whether other machines reach the Akka or quorum port of a broker without a certificate.</summary>
@@ -34,18 +35,6 @@ internal sealed class OpenAddresses(NodeConfiguration configuration, ILogger log
 
         return IsReachableRemotely(configuration.ClusterListen)
             || (configuration.QuorumListen is { } quorum && IsReachableRemotely(quorum));
-    }
-
-    /// <summary>Finds the HTTP services that nothing guards against DNS rebinding.</summary>
-    public static List<string> FindServicesWithoutHostCheck(NodeConfiguration configuration)
-    {
-        if (configuration.Http is not { Authentication: [], HasTls: false, AllowedHosts: [] })
-        {
-            return [];
-        }
-
-        var reachable = configuration.OpenPorts.Where(open => open.Port.IsHttp && IsReachableRemotely(open.Address));
-        return [.. reachable.Select(open => open.Port.Name)];
     }
 
     private void CheckClusterAddresses()
@@ -82,24 +71,21 @@ internal sealed class OpenAddresses(NodeConfiguration configuration, ILogger log
 
     private void CheckMetricsAddress()
     {
-        if (configuration.MetricsListen is { } metrics && IsReachableRemotely(metrics))
+        if (configuration is { MetricsListen: { } metrics, MetricsNeedLogin: false } && IsReachableRemotely(metrics))
         {
-            var draining = configuration.IsStrict ? "" : "can drain this node, and ";
             WarnOrReject(
-                $"every client at {metrics} (metrics) {draining}reads the names of all topics and groups",
-                "let it listen on 127.0.0.1, behind a proxy that lets in GET /metrics and GET /health alone");
+                $"every client at {metrics} (metrics) reads the names of all topics and groups", HttpRemedy);
         }
     }
 
     /// <summary>
     /// Checks whether clients of the services would act with this node's permissions at other brokers.
     /// </summary>
-    private void CheckForwardedPermissions(ClientCertificates certificates)
+    private void CheckForwardedPermissions()
     {
-        var hasLogins = configuration.Http.Authentication.Count > 0 || certificates != ClientCertificates.None;
         var forwardingServices = configuration.OpenPorts
             .Select(open => open.Port)
-            .Where(port => hasLogins ? port.Rights == PortRights.User : port.Rights != PortRights.None)
+            .Where(port => port.Rights == PortRights.User)
             .Select(port => port.Name)
             .ToList();
         if (forwardingServices.Count == 0 || configuration.Join.Count == 0)
@@ -114,17 +100,10 @@ internal sealed class OpenAddresses(NodeConfiguration configuration, ILogger log
         }
 
         var names = string.Join(", ", forwardingServices);
-        if (hasLogins)
-        {
-            throw new StartupException(
-                $"Users that authenticate over HTTP ({names}) would have the permissions of this node at the other brokers. "
-                    + "Let brokers authenticate to each other by certificate, SCRAM or PLAIN, "
-                    + "or switch these services off with --roles.");
-        }
-
-        WarnOrReject(
-            $"clients over HTTP ({names}) have the permissions of this node at the other brokers, whatever the ACLs say",
-            "let brokers authenticate to each other by SCRAM, or switch these services off with --roles");
+        throw new StartupException(
+            $"Users that authenticate over HTTP ({names}) would have the permissions of this node at the other brokers. "
+                + "Let brokers authenticate to each other by certificate, SCRAM or PLAIN, "
+                + "or switch these services off with --roles.");
     }
 
     /// <summary>
@@ -134,28 +113,26 @@ internal sealed class OpenAddresses(NodeConfiguration configuration, ILogger log
         BrokerSecurity.FindInterBrokerListener(configuration) is { HasSasl: true }
         && configuration.Kafka.GetString("sasl.mechanism.inter.broker.protocol") != "OAUTHBEARER";
 
-    private void CheckServicePorts(ClientCertificates certificates)
+    private void CheckServicePorts()
     {
-        var reachable = configuration.OpenPorts.Where(open => IsReachableRemotely(open.Address)).ToList();
-        var requiresLogin = configuration.Http.Authentication.Count > 0 || certificates == ClientCertificates.Required;
-        if (requiresLogin)
+        if (NodeHttp.RequiresLogin(configuration))
         {
             return;
         }
 
-        var remedy = $"set {NodeKeys.HttpAuthentication}=basic, or let it listen on 127.0.0.1";
+        var reachable = configuration.OpenPorts.Where(open => IsReachableRemotely(open.Address)).ToList();
         var httpAddresses = reachable
             .Where(open => open.Port.IsHttp)
             .Select(open => $"{open.Address} ({open.Port.Name})")
             .ToList();
         if (httpAddresses.Count > 0)
         {
-            WarnOrReject($"HTTP lets in every client at {string.Join(", ", httpAddresses)}", remedy);
+            WarnOrReject($"HTTP lets in every client at {string.Join(", ", httpAddresses)}", HttpRemedy);
         }
 
         foreach (var (port, address) in reachable.Where(open => !open.Port.IsHttp))
         {
-            WarnOrReject($"the {port.Noun} at {address} lets in every client", remedy);
+            WarnOrReject($"the {port.Noun} at {address} lets in every client", HttpRemedy);
         }
     }
 
@@ -177,7 +154,8 @@ internal sealed class OpenAddresses(NodeConfiguration configuration, ILogger log
         if (!configuration.AllowOpenListeners)
         {
             throw new StartupException(
-                $"Without authentication, {exposure}, and {NodeKeys.AllowOpenListeners} is false. To close it, {remedy}.");
+                $"Without authentication, {exposure}. To close it, {remedy}. If you trust every machine that reaches it, "
+                    + $"set {NodeKeys.AllowOpenListeners}=true (in a container: MILENA_ALLOW_OPEN_LISTENERS=true).");
         }
 
         NodeLog.OpenToEverybody(log, exposure, remedy);

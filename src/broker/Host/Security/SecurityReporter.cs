@@ -15,9 +15,8 @@ internal sealed class SecurityReporter(
 {
     private readonly ScheduleTopics _schedules = new();
 
-    // These two resolve host names, which a report must not wait for.
+    // This resolves host names, which a report must not wait for.
     private readonly bool _hasOpenClusterPorts = OpenAddresses.HasOpenClusterPorts(configuration);
-    private readonly List<string> _servicesWithoutHostCheck = OpenAddresses.FindServicesWithoutHostCheck(configuration);
 
     private string[] SuperUsers =>
         AccessPolicy.SuperUsersIn(configuration.Kafka.GetString(AccessPolicy.SuperUsersSetting));
@@ -27,7 +26,7 @@ internal sealed class SecurityReporter(
         var allowsWithoutAcl = configuration.Kafka.GetBool(AccessPolicy.AllowWithoutRuleSetting);
         return new AccessReport(SuperUsers, allowsWithoutAcl, configuration.Audit?.Topic)
         {
-            ProtectedNames = StrictSecurity.FindProtectedTopics(configuration)?.Configured.ToList(),
+            ProtectedNames = StrictSecurity.FindProtectedTopics(configuration).Configured.ToList(),
             ScheduleTargets = _schedules.TargetsIn(metadata.Current),
             LocalUsers = [.. logins.LocalUsers],
             HasDirectory = groups is not null,
@@ -36,24 +35,15 @@ internal sealed class SecurityReporter(
 
     public SecurityGaps FindGaps()
     {
-        var gaps = new SecurityGaps
-        {
-            IgnoredClassSettings = StrictSecurity.FindIgnoredClassSettings(configuration),
-            ServicesWithoutHostCheck = _servicesWithoutHostCheck,
-            LdapProblem = groups?.FindProblem(),
-        };
-        var isSecured = NodeAuthorizer.IsEnabled(configuration.Kafka) || configuration.Listeners.Any(RequiresLogin);
-        if (!isSecured)
+        var gaps = new SecurityGaps { LdapProblem = groups?.FindProblem() };
+        if (!configuration.IsSecured)
         {
             return gaps;
         }
 
         return gaps with
         {
-            IsLenient = !configuration.IsStrict,
-            OpenServices = StrictSecurity.FindOpenServices(configuration),
             HasOpenClusterPorts = _hasOpenClusterPorts,
-            OpenDirectories = [.. DataDirectories.AllPathsOf(configuration).Where(PrivateDirectories.IsOpenToAll)],
             ExternalSuperUsers = AcceptsExternalNames() ? FindSuperUsersWithoutPassword() : [],
         };
     }
@@ -65,14 +55,6 @@ internal sealed class SecurityReporter(
         Operation: Operation.Alter or Operation.All,
         Permission: RulePermission.Allow,
     };
-
-    private bool RequiresLogin(Listener listener)
-    {
-        const string ClientAuth = "ssl.client.auth";
-        var clientAuth = configuration.Kafka.FindSet(ListenerSettings.NameOf(listener.Name, ClientAuth))
-            ?? configuration.Kafka.FindSet(ClientAuth);
-        return listener.HasSasl || (listener.HasTls && clientAuth == "required");
-    }
 
     private List<string> FindSuperUsersWithoutPassword()
     {

@@ -1,64 +1,49 @@
 using Milena.Host.Configuration;
-using Milena.Network;
 using Milena.Security.Rules;
 
 namespace Milena.Host;
 
-/// <summary>
-/// The rules of <see cref="NodeKeys.StrictSecurity"/> that concern a node's settings. A node without that setting
-/// reports what they would refuse.
-/// </summary>
+/// <summary>Refuses the settings that leave a way around logins and ACLs.</summary>
 internal static class StrictSecurity
 {
-    /// <exception cref="StartupException">The node is strict, and its settings leave a way around logins.</exception>
-    public static void Check(NodeConfiguration configuration)
+    /// <exception cref="StartupException">The settings leave such a way.</exception>
+    public static void Check(NodeConfiguration configuration, IReadOnlyDictionary<string, string> own)
     {
-        if (!configuration.IsStrict)
+        if (!own.Flag(NodeKeys.StrictSecurity, @default: true))
         {
-            return;
+            throw new StartupException(
+                $"{NodeKeys.StrictSecurity} cannot be false. Check that the cluster keeps to the rules in "
+                    + "docs/operate/security-policy.md, and remove the setting.");
         }
 
         if (FindIgnoredClassSettings(configuration) is [_, ..] settings)
         {
             throw new StartupException(
                 $"Milena runs no Java classes, so the checks of these settings would be lost: {string.Join(", ", settings)}. "
-                    + $"{NodeKeys.StrictSecurity} refuses that. Replace the checks with ACLs and quotas, and remove the settings.");
+                    + "Replace the checks with ACLs and quotas, and remove the settings.");
         }
 
-        if (FindOpenServices(configuration) is [_, ..] services)
+        var services = configuration.OpenPorts.Select(open => open.Port.Name).ToList();
+        if (configuration.IsSecured && services.Count > 0 && !NodeHttp.RequiresLogin(configuration))
         {
             throw new StartupException(
-                $"These services would need no login: {string.Join(", ", services)}. {NodeKeys.StrictSecurity} refuses that. "
+                $"This node has logins or ACLs, and these services would need no login: {string.Join(", ", services)}. "
                     + $"Set {NodeKeys.HttpAuthentication}=basic, or switch them off with --roles.");
         }
     }
 
+    public static ProtectedTopics FindProtectedTopics(NodeConfiguration configuration)
+    {
+        var topics = configuration.Modules.SelectMany(module => module.StateTopics(configuration));
+        return new ProtectedTopics(topics.Append(configuration.Audit?.Topic).OfType<string>());
+    }
+
     /// <summary>Finds the settings that name a class whose checks the node does not make.</summary>
-    public static List<string> FindIgnoredClassSettings(NodeConfiguration configuration)
+    private static List<string> FindIgnoredClassSettings(NodeConfiguration configuration)
     {
         var kafka = configuration.Kafka;
         var names = kafka.SetNames.Where(name => IsCheckingClassSetting(name) && !IsBuiltIn(kafka.GetString(name)));
         return [.. names.Order(StringComparer.Ordinal)];
-    }
-
-    /// <summary>Finds the services that need no login, also those on loopback addresses.</summary>
-    public static List<string> FindOpenServices(NodeConfiguration configuration)
-    {
-        var requiresLogin = configuration.Http.Authentication.Count > 0
-            || NodeHttp.CertificatesOf(configuration) == ClientCertificates.Required;
-        return requiresLogin ? [] : [.. configuration.OpenPorts.Select(open => open.Port.Name)];
-    }
-
-    /// <returns>Null unless the node is strict.</returns>
-    public static ProtectedTopics? FindProtectedTopics(NodeConfiguration configuration)
-    {
-        if (!configuration.IsStrict)
-        {
-            return null;
-        }
-
-        var topics = configuration.Modules.SelectMany(module => module.StateTopics(configuration));
-        return new ProtectedTopics(topics.Append(configuration.Audit?.Topic).OfType<string>());
     }
 
     /// <param name="name">A broker setting, with or without a listener's prefix.</param>

@@ -12,15 +12,13 @@ internal sealed class ConfigProviders
     private readonly SecretProviders _providers;
 
     /// <param name="warn">Receives a sentence about each file that is not in Unicode.</param>
-    /// <param name="confinesLinks">See <see cref="SecretProviders.ConfinesLinks"/>.</param>
     /// <exception cref="ConfigException">A provider's class is unknown.</exception>
-    public ConfigProviders(
-        IReadOnlyDictionary<string, string?> workerSettings, Action<string> warn, bool confinesLinks = false) =>
+    public ConfigProviders(IReadOnlyDictionary<string, string?> workerSettings, Action<string> warn) =>
         _providers = TranslateFormatErrors(
             () => new SecretProviders(name => workerSettings.GetValueOrDefault(name), warn)
             {
                 KeepsBackslashes = true,
-                ConfinesLinks = confinesLinks,
+                ConfinesLinks = true,
             });
 
     /// <summary>

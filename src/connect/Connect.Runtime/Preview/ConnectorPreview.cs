@@ -50,7 +50,7 @@ public sealed class ConnectorPreview : IAsyncDisposable
     internal ConnectorPreview(string json, WorkerDependencies worker, Action<string> report)
         : this(json, worker.Plugins, worker.WorkerSettings, worker.Resolve, report, worker.Logs)
     {
-        _dependencies = _dependencies with { Folders = worker.Folders, FindStored = worker.FindStored };
+        _dependencies = _dependencies with { Folders = worker.Folders };
     }
 
     private ConnectorPreview(

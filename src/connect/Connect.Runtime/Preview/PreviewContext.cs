@@ -29,7 +29,7 @@ internal sealed class PreviewContext(string name, WorkerDependencies dependencie
     public void ReportDropped(string position, string cause, long count = 1) =>
         dropped.AddDropped(new DropCause(cause, Position: position), count);
 
-    public void CheckPath(string path) => dependencies.Folders?.CheckUse(path, this);
+    public void CheckPath(string path) => dependencies.Folders?.CheckUse(path);
 
     public void RequestNewTasks() => _newTasks.Release();
 

@@ -66,8 +66,7 @@ internal static class Validation
                 .ToList();
             if (dependencies.Folders is { } folders)
             {
-                var stored = FindStoredSettings(settings, resolved, plugin, dependencies);
-                problems.AddRange(folders.FindProblems(connector, resolved, stored));
+                problems.AddRange(folders.FindProblems(connector, resolved));
             }
 
             if (connector is SourceConnector source
@@ -158,38 +157,6 @@ internal static class Validation
                 Microsoft.AspNetCore.Http.StatusCodes.Status500InternalServerError,
                 "Request timed out. The connector has not come back from the check of its settings.", e);
         }
-    }
-
-    /// <summary>
-    /// The settings of the stored connector, if it has the same class. Without the class check, a user could turn a
-    /// source into a sink and write to a path that the source only read.
-    /// </summary>
-    /// <returns>Only unchanged references to secrets are resolved, because a replaced secret may be gone.</returns>
-    private static Dictionary<string, string?>? FindStoredSettings(
-        IReadOnlyDictionary<string, string?> settings,
-        IReadOnlyDictionary<string, string?> resolved,
-        Plugin plugin,
-        WorkerDependencies dependencies)
-    {
-        var stored = dependencies.FindStored(settings.GetValueOrDefault(ConnectorSettings.Name) ?? "")?.Settings;
-        if (stored is null)
-        {
-            return null;
-        }
-
-        var storedPlugin = dependencies.Plugins.FindConnector(stored.GetValueOrDefault(ConnectorSettings.Class) ?? "");
-        if (storedPlugin?.ClassName != plugin.ClassName)
-        {
-            return null;
-        }
-
-        var storedSettings = stored.ToDictionary();
-        foreach (var (name, _) in stored.Intersect(settings))
-        {
-            storedSettings[name] = resolved[name];
-        }
-
-        return storedSettings;
     }
 
     private static void AddError(

@@ -221,11 +221,7 @@ internal static class RunnerSettings
             .ToDictionary();
         return new SettingCheck(name, () =>
         {
-            if (dependencies.GuardsCredentials)
-            {
-                RegistrySettings.CheckInheritedCredentials(name, converterSettings, dependencies.WorkerSettings);
-            }
-
+            RegistrySettings.CheckInheritedCredentials(name, converterSettings, dependencies.WorkerSettings);
             using var _ = new RecordConverters(
                 dependencies.Plugins, dependencies.Schemas, converterSettings, dependencies.WorkerSettings);
         });

@@ -24,15 +24,11 @@ internal abstract partial class TaskRunner : IJob, IPluginContext
         Connector = connector;
         Settings = setup.AllSettings;
         // Check file paths here too, because tasks start from their stored settings even if their connector has failed.
-        // Discard the warning, which the connector already shows.
-        _ = setup.Parts.Folders?.CheckStart(connector, Settings);
+        setup.Parts.Folders?.CheckStart(connector, Settings);
         setup.Owner.CheckSettings(Settings, isSink: connector is SinkConnector);
-        if (setup.Parts.GuardsCredentials)
-        {
-            var workerSettings = setup.Parts.WorkerSettings;
-            RegistrySettings.CheckInheritedCredentials(ConnectorSettings.KeyConverter, Settings, workerSettings);
-            RegistrySettings.CheckInheritedCredentials(ConnectorSettings.ValueConverter, Settings, workerSettings);
-        }
+        var workerSettings = setup.Parts.WorkerSettings;
+        RegistrySettings.CheckInheritedCredentials(ConnectorSettings.KeyConverter, Settings, workerSettings);
+        RegistrySettings.CheckInheritedCredentials(ConnectorSettings.ValueConverter, Settings, workerSettings);
 
         var job = new JobId(setup.Connector, setup.Index);
         Logger = setup.Parts.Secrets.CreateRedactingLogger(job, setup.Parts.Logs.CreateLogger($"Milena.Connect.{job}"));
@@ -94,7 +90,7 @@ internal abstract partial class TaskRunner : IJob, IPluginContext
     public virtual void ReportDropped(string position, string cause, long count = 1) =>
         Drops.Add(new DropCause(cause, Position: position), count);
 
-    public void CheckPath(string path) => Setup.Parts.Folders?.CheckUse(path, this);
+    public void CheckPath(string path) => Setup.Parts.Folders?.CheckUse(path);
 
     /// <inheritdoc cref="FailureTracker.Set"/>
     public void SetFailure(string subject, string? reason, TimeSpan? timeout = null) =>

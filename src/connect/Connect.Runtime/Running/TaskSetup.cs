@@ -71,12 +71,6 @@ internal sealed record WorkerDependencies(
     /// <summary>Returns the permissions of a <see cref="ConnectorConfig.Owner"/>.</summary>
     public Func<string?, ConnectorOwner> GetOwner { get; init; } = _ => ConnectorOwner.Unrestricted;
 
-    /// <summary>Whether the worker's registry credentials are only for the worker's own registry.</summary>
-    public bool GuardsCredentials { get; init; }
-
-    /// <summary>Finds a stored connector by its name.</summary>
-    public Func<string, ConnectorConfig?> FindStored { get; init; } = _ => null;
-
     public JobSecrets Secrets { get; init; } = new();
 
     /// <summary>Called when a task has committed its offsets.</summary>

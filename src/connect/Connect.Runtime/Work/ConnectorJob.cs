@@ -65,7 +65,7 @@ internal sealed partial class ConnectorJob : IJob, IConnectorContext
     public void ReportDropped(string position, string cause, long count = 1) =>
         _drops.Add(new DropCause(cause, Position: position), count);
 
-    public void CheckPath(string path) => _dependencies.Folders?.CheckUse(path, this);
+    public void CheckPath(string path) => _dependencies.Folders?.CheckUse(path);
 
     public void RequestNewTasks() => _newTasks.Release();
 
@@ -74,7 +74,7 @@ internal sealed partial class ConnectorJob : IJob, IConnectorContext
     public async Task RunAsync(Action started, CancellationToken stopping)
     {
         await using var _ = stopping.Register(() => _abandoning.CancelAfter(_shutdownTimeout));
-        CheckFolders();
+        _dependencies.Folders?.CheckStart(_connector, _settings);
         ReportUnknownKeys();
         // Tasks do not start until their predecessors are fenced. Fence on startup too, in case a worker crashed after
         // writing the task configurations but before fencing.
@@ -112,16 +112,6 @@ internal sealed partial class ConnectorJob : IJob, IConnectorContext
     /// </summary>
     private Task CallPluginAsync(Func<Task> call) =>
         ServiceThreads.Run(call, CancellationToken.None).WaitAsync(_abandoning.Token);
-
-    private void CheckFolders()
-    {
-        var warning = _dependencies.Folders?.CheckStart(_connector, _settings);
-        Tell("allowed folders", warning);
-        if (warning is not null)
-        {
-            IsNotConfined(Logger, _config.Name, warning);
-        }
-    }
 
     private void ReportUnknownKeys()
     {
@@ -193,9 +183,6 @@ internal sealed partial class ConnectorJob : IJob, IConnectorContext
 
     [LoggerMessage(Level = LogLevel.Warning, Message = "The connector {Connector} ignores a setting. {Warning}")]
     private static partial void IgnoresSetting(ILogger log, string connector, string warning);
-
-    [LoggerMessage(Level = LogLevel.Warning, Message = "The connector {Connector} is not confined: {Warning}")]
-    private static partial void IsNotConfined(ILogger log, string connector, string warning);
 
     private static bool AreTasksEqual(
         ImmutableArray<ImmutableSortedDictionary<string, string?>> old,

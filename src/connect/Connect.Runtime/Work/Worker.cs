@@ -65,10 +65,7 @@ internal sealed partial class Worker : IAsyncDisposable
 
         // Throws for an invalid setting, so that the worker fails at its start.
         _ = ExactlyOnce.IsEnabled(options.Settings);
-        var providers = new ConfigProviders(
-            options.Settings,
-            sentence => SecretIsInvalid(_logger, sentence),
-            confinesLinks: options.Folders is { ConfinesLinks: true });
+        var providers = new ConfigProviders(options.Settings, sentence => SecretIsInvalid(_logger, sentence));
         Store = new ConnectStore(client, options, _logger);
         _publisher = new StatusPublisher(Store, address, time, _logger);
         _drops = new JobDrops(_publisher, Store, time);
@@ -92,8 +89,6 @@ internal sealed partial class Worker : IAsyncDisposable
             Rates = _rates,
             Folders = options.Folders,
             GetOwner = GetOwner,
-            GuardsCredentials = options.GetUserPermissions is not null,
-            FindStored = name => Store.Connectors.GetValueOrDefault(name),
             Secrets = _publisher.Secrets,
             Committed = Store.NotifyCommitted,
         });

@@ -250,7 +250,7 @@ internal sealed class DebugBundle(IReadOnlyList<string> connectionArguments, Ser
             return JsonNode.Parse(json)?.ToJsonString() ?? "null";
         });
 
-    /// <summary>Fetches a node's metrics. The metrics port has no authentication, so no credentials are sent.</summary>
+    /// <summary>Fetches a node's metrics. The port has no TLS, so only credentials in the URL are sent.</summary>
     private Task CollectMetricsAsync(string url, int number) => CollectPartAsync($"metrics/{number}.txt", async () =>
     {
         using var http = ServiceConnections.Open(url, "--metrics", ClientSettings.None);

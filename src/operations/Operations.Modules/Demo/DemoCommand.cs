@@ -82,13 +82,14 @@ internal sealed class DemoCommand(IReadOnlyList<NodeModule> modules) : ICommand
         }
 
         var (listener, port) = node.Bound[0];
+        var files = Directory.CreateDirectory(ConnectModule.GetDefaultFolder(served.Configuration));
         var world = await DemoWorld.OpenAsync(
             new DemoLocations(
                 listener.AdvertisedWith(port).ToString(),
                 node.AddressOf(RegistryModule.Port)!,
                 node.AddressOf(ConnectModule.Port)!,
                 node.AddressOf(SqlModule.Port)!,
-                served.Configuration.FirstDirectory),
+                files.FullName),
             cancellation);
         if (served.IsFirst)
         {

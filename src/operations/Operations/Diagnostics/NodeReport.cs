@@ -122,10 +122,10 @@ public sealed record NodeReport
     /// <summary>Null if the node is too old to report them.</summary>
     public Security.SecurityGaps? SecurityGaps { get; init; }
 
-    /// <summary>The connectors without an owner; empty without the strict rules.</summary>
+    /// <summary>The connectors without an owner; empty without ACLs.</summary>
     public IReadOnlyList<string> UnownedConnectors { get; init; } = [];
 
-    /// <summary>The running queries without an owner; empty without the strict rules.</summary>
+    /// <summary>The running queries without an owner; empty without ACLs.</summary>
     public IReadOnlyList<string> UnownedQueries { get; init; } = [];
 
     /// <summary>The node's wall clock when it wrote the report; null if the node is too old to report it.</summary>

@@ -1,9 +1,6 @@
 namespace Milena.Operations.Diagnostics;
 
-/// <summary>
-/// Finds the connectors and queries that keep their service's permissions under the strict rules. Without those rules
-/// all do, which <see cref="SecuritySetup"/> reports.
-/// </summary>
+/// <summary>Finds the connectors and queries that have no owner, and so keep their service's permissions.</summary>
 internal sealed class UnownedWork : ICheck
 {
     public IEnumerable<Finding> Check(Facts facts) => DescribeWork(

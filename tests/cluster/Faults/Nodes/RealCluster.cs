@@ -64,6 +64,7 @@ public sealed class RealCluster : IDisposable
         {
             Host = network?.HostOf(id) ?? "127.0.0.1",
             Launcher = [.. network?.LauncherOf(id) ?? [], .. clocks?[id - 1].Launcher ?? []],
+            Variables = { ["MILENA_ALLOW_OPEN_LISTENERS"] = network is null ? "false" : "true" },
             Timeout = Timeout,
             OnLine = line => onLine?.Invoke(id, line),
             Executable = from ?? NodeProcess.Program,

@@ -29,6 +29,7 @@ public sealed class BrokerLoginTests
         ];
         await Task.WhenAll(cluster.StartAsync(1, more: SettingsOf(1)), cluster.StartAsync(2, more: SettingsOf(2)));
         using var http = new HttpClient { Timeout = Wait.Timeout };
+        http.DefaultRequestHeaders.Authorization = new("Basic", Convert.ToBase64String("broker1:secret1"u8));
         foreach (var id in new[] { 1, 2 })
         {
             using var schema = new StringContent("""{"schema":"\"int\""}""", Encoding.UTF8, "application/json");

@@ -70,14 +70,13 @@ public sealed class ClusterTlsTests : IDisposable
     [InlineData("the address for other nodes, 0.0.0.0:0, lets in every node", "--cluster-listen", "0.0.0.0:0")]
     [InlineData(
         "the metadata quorum at 0.0.0.0:0 gives every client the cluster's metadata", "--quorum-listen", "0.0.0.0:0")]
-    [InlineData("every client at 0.0.0.0:0 (metrics) can drain this node", "--metrics-listen", "0.0.0.0:0")]
-    public async Task An_unauthenticated_listener_fails_startup_when_open_listeners_are_disallowed(
+    [InlineData("every client at 0.0.0.0:0 (metrics) reads the names", "--metrics-listen", "0.0.0.0:0")]
+    public async Task An_unauthenticated_listener_fails_startup_by_default(
         string what, string option, string address)
     {
         await using var cluster = new InProcessCluster(1) { Modules = NodeModules.All };
         var error = await Assert.ThrowsAsync<StartupException>(
-            () => cluster.StartAsync(
-                1, join: "", more: ["--set", "milena.allow-open-listeners=false", option, address]));
+            () => cluster.StartAsync(1, join: "", more: [option, address]));
         Assert.Contains(what, error.Message, StringComparison.Ordinal);
     }
 

@@ -1,6 +1,5 @@
 using System.Net.Http.Json;
 using System.Text.RegularExpressions;
-using Milena.Client;
 using Milena.Connect.Api;
 using Milena.Connect.Modules;
 using Milena.Node;
@@ -114,7 +113,7 @@ public sealed class ConnectorFolderTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task An_existing_connector_may_keep_a_forbidden_path_unless_strict_mode_is_on()
+    public async Task Logins_and_open_listeners_confine_even_existing_connectors_to_one_folder()
     {
         const string Config = "connectors/old/config";
         string[] source = ["connector.class=FileStreamSource", "topic=lines", $"file={PathOf("lines")}"];
@@ -124,26 +123,16 @@ public sealed class ConnectorFolderTests : IAsyncLifetime
         await WhenStatusAsync("RUNNING", "");
         await _cluster.StopAsync(1);
 
-        // With authentication on, the connector keeps running, but a new path, class or connector is rejected.
-        await StartAsync(BasicAuthSettings);
-        await WhenStatusAsync("RUNNING", OutsideFoldersError);
-        await using (var client = _cluster[1].CreateClient())
-        {
-            await client.Admin.EnsureTopicsAsync([new NewTopic("lines")]);
-            await File.AppendAllTextAsync(PathOf("lines"), "later\n");
-            await using var consumer = client.CreateConsumer<string, string>(["lines"], group: null);
-            Assert.Equal("\"later\"", (await consumer.NextBatchAsync(Wait.Token()))[0].Value);
-        }
-
-        Assert.DoesNotContain("error_code", await SendAsync("PATCH", Config, "batch.size=7"), StringComparison.Ordinal);
-        await AssertRefusedAsync("PATCH", Config, $"file={PathOf("another")}");
-        await AssertRefusedAsync("PATCH", Config, "connector.class=FileStreamSink", "topics=lines");
+        await StartAsync(["milena.allow-open-listeners=true"]);
+        await WhenStatusAsync("FAILED", OutsideFoldersError);
         await AssertRefusedAsync("PUT", "connectors/new/config", source);
         await _cluster.StopAsync(1);
 
-        await StartAsync([.. BasicAuthSettings, "milena.connect.files.strict=true"]);
-        await WhenStatusAsync("FAILED", OutsideFoldersError);
+        await StartAsync(BasicAuthSettings);
         await AssertRefusedAsync("PATCH", Config, "batch.size=8");
+        var files = Directory.CreateDirectory(Path.Combine(_cluster.FolderOf(1), "files"));
+        await SendAsync("PATCH", Config, $"file={Path.Combine(files.FullName, "lines")}");
+        await WhenStatusAsync("RUNNING", "");
     }
 
     private async Task AssertRefusedAsync(string method, string path, params string[] settings) =>

@@ -105,9 +105,35 @@ public sealed partial class SideEntranceTests
     }
 
     [Fact]
+    public async Task The_metrics_port_shows_only_the_status_codes_of_probes_without_a_login_and_the_right()
+    {
+        foreach (var path in HealthPaths.All)
+        {
+            var address = new Uri(nodes.MetricsAddress, path);
+            var anonymous = await nodes.RequestAsync(user: null, "GET", address);
+            if (path.StartsWith("/health/", StringComparison.Ordinal))
+            {
+                Assert.Contains(anonymous, new[] { (HttpStatusCode.OK, ""), (HttpStatusCode.ServiceUnavailable, "") });
+            }
+            else
+            {
+                Assert.Equal(HttpStatusCode.Unauthorized, anonymous.Status);
+            }
+
+            var withoutRights = await nodes.RequestAsync(SecuredNodes.Nobody, "GET", address);
+            var withRights = await nodes.RequestAsync(SecuredNodes.Operator, "GET", address);
+            Assert.Equal(HttpStatusCode.Forbidden, withoutRights.Status);
+            Assert.False(IsRejection(withRights.Status, body: ""));
+            Assert.NotEmpty(withRights.Body);
+        }
+
+        var ready = new Uri(nodes.MetricsAddress, "health/ready");
+        await Wait.UntilAsync(() => nodes.RequestAsync(null, "GET", ready), probe => probe.Status == HttpStatusCode.OK);
+    }
+
+    [Fact]
     public async Task The_metrics_port_changes_nothing_without_a_login_and_the_right()
     {
-        // Probes and Prometheus read without a login. The port listens only on a loopback address.
         var changes =
             from path in HealthPaths.All
             from method in new[] { "POST", "PUT", "DELETE" }
@@ -115,12 +141,8 @@ public sealed partial class SideEntranceTests
         foreach (var (method, address) in changes)
         {
             var (anonymous, _) = await nodes.RequestAsync(user: null, method, address);
-            if (anonymous != HttpStatusCode.MethodNotAllowed)
-            {
-                Assert.Equal(HttpStatusCode.Unauthorized, anonymous);
-                Assert.Equal(
-                    HttpStatusCode.Forbidden, (await nodes.RequestAsync(SecuredNodes.Nobody, method, address)).Status);
-            }
+            var (withoutRights, _) = await nodes.RequestAsync(SecuredNodes.Nobody, method, address);
+            Assert.Equal((HttpStatusCode.Unauthorized, HttpStatusCode.Forbidden), (anonymous, withoutRights));
         }
 
         var (_, state) = await nodes.RequestAsync(

@@ -13,7 +13,7 @@ using Milena.Security.Tokens;
 
 namespace Milena.MultiNode.Tests.Access;
 
-/// <summary>What <c>milena.security.strict</c> refuses, and what a node without it reports instead.</summary>
+/// <summary>The rules that close the ways around logins and ACLs, and the default logins of a secured node.</summary>
 public sealed class StrictSecurityTests : IDisposable
 {
     private const string Strict = "milena.security.strict=true";
@@ -32,43 +32,82 @@ public sealed class StrictSecurityTests : IDisposable
     [InlineData("principal.builder.class")]
     [InlineData("listener.name.clients.oauthbearer.sasl.oauthbearer.jwt.validator.class")]
     [InlineData("listener.name.clients.plain.sasl.server.callback.handler.class")]
-    public void A_foreign_class_is_refused_or_reported(string name)
+    public void A_foreign_class_is_refused(string name)
     {
-        var error = Assert.Throws<StartupException>(() => Load(Strict, Logins, $"{name}=com.example.Checks"));
+        var error = Assert.Throws<StartupException>(() => Load($"{name}=com.example.Checks"));
 
         Assert.Contains(name, error.Message, StringComparison.Ordinal);
-        Assert.Equal([name], FindGaps($"{name}=com.example.Checks").IgnoredClassSettings);
-        Assert.Empty(FindGaps(Strict, Logins, $"{name}=org.apache.kafka.common.Default").IgnoredClassSettings);
-    }
-
-    [Fact]
-    public void A_service_without_logins_is_refused_or_reported()
-    {
-        var error = Assert.Throws<StartupException>(() => Load(Strict));
-
-        Assert.Contains("would need no login", error.Message, StringComparison.Ordinal);
-        Assert.NotEmpty(FindGaps(Authorizer).OpenServices);
-        Assert.Empty(FindGaps(Authorizer, Logins).OpenServices);
-        Assert.Empty(FindGaps().OpenServices);
-    }
-
-    [Fact]
-    public void Only_a_secured_node_without_the_setting_is_lenient()
-    {
-        Assert.True(FindGaps(Authorizer).IsLenient);
-        Assert.False(FindGaps(Authorizer, Strict, Logins).IsLenient);
-        Assert.False(FindGaps().IsLenient);
+        Assert.False(Load($"{name}=org.apache.kafka.common.Default").IsSecured);
     }
 
     [Theory]
-    [InlineData("listener.name.plaintext.ssl.client.auth=required", true)]
-    [InlineData("ssl.client.auth=required", true)]
-    [InlineData("ssl.client.auth=requested", false)]
-    public void A_listener_that_requires_certificates_makes_a_node_secured(string setting, bool isSecured)
+    [InlineData("milena.security.strict")]
+    [InlineData("milena.connect.files.strict")]
+    public void The_rules_cannot_be_turned_off(string name)
     {
-        var gaps = FindGaps("listener.security.protocol.map=PLAINTEXT:SSL", setting);
+        var error = Assert.Throws<StartupException>(() => Load($"{name}=false"));
 
-        Assert.Equal(isSecured, gaps.OpenServices.Count > 0);
+        Assert.Contains("remove the setting", error.Message, StringComparison.Ordinal);
+        Assert.Empty(Load($"{name}=true").Warnings);
+    }
+
+    [Fact]
+    public void A_secured_node_refuses_services_without_logins()
+    {
+        const string NoLogins = "milena.http.authentication=none";
+
+        var error = Assert.Throws<StartupException>(() => Load(Authorizer, NoLogins));
+
+        Assert.Contains($"Set {Logins}", error.Message, StringComparison.Ordinal);
+        Assert.True(Load(Authorizer, NoLogins, "milena.roles=broker").IsSecured);
+    }
+
+    [Theory]
+    [InlineData("", "PLAINTEXT")]
+    [InlineData("", "SSL", "ssl.client.auth=requested")]
+    [InlineData("basic", "PLAINTEXT", Authorizer)]
+    [InlineData("basic", "SASL_PLAINTEXT")]
+    [InlineData("basic tls", "SASL_SSL", "ssl.client.auth=required")]
+    [InlineData("basic", "SASL_SSL", "milena.http.tls=false")]
+    [InlineData("basic", "SASL_SSL", Logins)]
+    [InlineData("bearer tls", "SASL_SSL", "listener.name.plaintext.sasl.enabled.mechanisms=OAUTHBEARER")]
+    [InlineData("basic bearer", "SASL_PLAINTEXT", "sasl.enabled.mechanisms=OAUTHBEARER,PLAIN")]
+    [InlineData("basic tls Required", "SSL", "ssl.client.auth=required")]
+    [InlineData("basic tls Required", "SSL", "listener.name.plaintext.ssl.client.auth=required")]
+    [InlineData("tls Required", "SASL_SSL", "ssl.client.auth=required", "milena.http.tls=true")]
+    public void The_services_follow_the_listener_unless_their_logins_are_set(
+        string expected, string protocol, params string[] settings)
+    {
+        var configuration = Load([$"listener.security.protocol.map=PLAINTEXT:{protocol}", .. settings]);
+
+        string[] words =
+        [
+            .. configuration.Http.Authentication,
+            configuration.Http.HasTls ? "tls" : "None",
+            $"{NodeHttp.CertificatesOf(configuration)}",
+        ];
+        Assert.Equal(expected, string.Join(' ', words.Where(word => word != "None")));
+        Assert.Equal(expected.Length > 0, configuration.IsSecured);
+    }
+
+    [Theory]
+    [InlineData("alice:secret", true)]
+    [InlineData("node:secret", false)]
+    public async Task The_services_take_the_users_of_the_listener_for_clients(string login, bool isAccepted)
+    {
+        var http = CreateHttp(
+            "listeners=BROKERS://127.0.0.1:1,CLIENTS://127.0.0.1:2",
+            "listener.security.protocol.map=BROKERS:SASL_PLAINTEXT,CLIENTS:SASL_PLAINTEXT",
+            "inter.broker.listener.name=BROKERS",
+            "sasl.enabled.mechanisms=PLAIN",
+            "listener.name.brokers.plain.sasl.jaas.config=PlainLoginModule required user_node=secret;",
+            "listener.name.clients.plain.sasl.jaas.config=PlainLoginModule required user_alice=secret;",
+            "connection.failed.authentication.delay.ms=0");
+
+        var header = $"Basic {Convert.ToBase64String(Encoding.UTF8.GetBytes(login))}";
+        var caller = await http.Security!.Logins!.LogInAsync(header, null, "127.0.0.1", CancellationToken.None);
+
+        Assert.Equal(isAccepted, caller is not null);
     }
 
     [Theory]
@@ -80,19 +119,6 @@ public sealed class StrictSecurityTests : IDisposable
         Assert.False(FindGaps(Authorizer, address, "milena.cluster-tls=true").HasOpenClusterPorts);
         Assert.False(FindGaps(Authorizer).HasOpenClusterPorts);
         Assert.False(FindGaps(address).HasOpenClusterPorts);
-    }
-
-    [Theory]
-    [InlineData("milena.http.allowed-hosts=localhost")]
-    [InlineData("milena.http.tls=true")]
-    [InlineData(Logins)]
-    public void A_service_that_is_open_to_DNS_rebinding_is_reported(string remedy)
-    {
-        const string AllAddresses = "milena.connect.listen=0.0.0.0:8083";
-
-        Assert.Equal(["connectors"], FindGaps(AllAddresses).ServicesWithoutHostCheck);
-        Assert.Empty(FindGaps(AllAddresses, remedy).ServicesWithoutHostCheck);
-        Assert.Empty(FindGaps().ServicesWithoutHostCheck);
     }
 
     [Fact]
@@ -159,23 +185,27 @@ public sealed class StrictSecurityTests : IDisposable
     [InlineData("127.0.0.1", true)]
     [InlineData("::1", true)]
     [InlineData("::ffff:127.0.0.1", true)]
+    [InlineData("192.0.2.7", true)]
     [InlineData("192.0.2.1", false)]
-    public async Task A_node_without_logins_is_drained_only_from_loopback(string client, bool isAllowed)
+    public async Task A_node_without_logins_is_drained_only_from_its_machine(string client, bool isAllowed)
     {
-        var context = new DefaultHttpContext { Connection = { RemoteIpAddress = IPAddress.Parse(client) } };
+        var context = new DefaultHttpContext
+        {
+            Connection = { RemoteIpAddress = IPAddress.Parse(client), LocalIpAddress = IPAddress.Parse("192.0.2.7") },
+            Request = { Method = HttpMethods.Post },
+        };
+        var guard = new MetricsGuard(needsLogin: false, security: null);
 
-        var error = await Record.ExceptionAsync(() => new DrainGuard(security: null).AuthorizeAsync(context));
+        var error = await Record.ExceptionAsync(() => guard.AuthorizeAsync(context));
 
         Assert.Equal(isAllowed, error is not RejectedException);
     }
 
     [SkippableTheory]
-    [InlineData(null, false, "700")]
-    [InlineData("755", false, "755")]
-    [InlineData("755", true, "750")]
-    [InlineData("1777", true, "1777")]
-    public void A_data_directory_is_closed_if_it_is_new_or_the_node_is_strict(
-        string? mode, bool isStrict, string expected)
+    [InlineData(null, "700")]
+    [InlineData("755", "750")]
+    [InlineData("1777", "1777")]
+    public void A_data_directory_is_closed_unless_accounts_share_it(string? mode, string expected)
     {
         if (OperatingSystem.IsWindows())
         {
@@ -187,12 +217,9 @@ public sealed class StrictSecurityTests : IDisposable
             Directory.CreateDirectory(Data).UnixFileMode = (UnixFileMode)Convert.ToInt32(mode, 8);
         }
 
-        PrivateDirectories.Protect(Load(Logins, $"milena.security.strict={isStrict}"), NullLogger.Instance);
+        PrivateDirectories.Protect(Load(), NullLogger.Instance);
 
         Assert.Equal(expected, Convert.ToString((int)File.GetUnixFileMode(Data), 8));
-
-        // The test's own folder keeps other accounts out.
-        Assert.False(PrivateDirectories.IsOpenToAll(Data));
     }
 
     private static LoginMechanisms CreateLogins(NodeConfiguration configuration) =>
@@ -211,17 +238,18 @@ public sealed class StrictSecurityTests : IDisposable
         return tokens.ValidateAsync($"{header}.{payload}.", CancellationToken.None);
     }
 
-    private TimeSpan GetMaxSession(params string[] settings)
+    private TimeSpan GetMaxSession(params string[] settings) => CreateHttp(settings).Security!.MaxSession;
+
+    private NodeHttp CreateHttp(params string[] settings)
     {
         var configuration = Load(settings);
-        var http = new NodeHttp(
+        return new NodeHttp(
             configuration,
             CreateLogins(configuration),
             AllowAllAuthorizer.Instance,
             audit: null,
             TimeProvider.System,
             NullLogger.Instance);
-        return http.Security!.MaxSession;
     }
 
     private SecurityGaps FindGaps(params string[] settings)

@@ -192,7 +192,6 @@ public sealed class StrictServiceTests(StrictServiceTests.Node node) : IClassFix
                 "milena.http.authentication=basic",
                 "sasl.jaas.config=org.apache.kafka.common.security.plain.PlainLoginModule required "
                     + "user_admin=secret user_bob=secret user_eve=secret;",
-                "milena.security.strict=true",
                 $"milena.connect.files.folders={_folder.FullName}",
                 "ksql.logging.processing.topic.auto.create=true",
                 "group.initial.rebalance.delay.ms=0",

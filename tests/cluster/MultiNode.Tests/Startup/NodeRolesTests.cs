@@ -144,7 +144,7 @@ public sealed class NodeRolesTests
 
             // No machine has this address (RFC 5737).
             error = await Assert.ThrowsAsync<StartupException>(
-                () => cluster.StartAsync(1, more: [option, "192.0.2.1:0"]));
+                () => cluster.StartAsync(1, more: [option, "192.0.2.1:0", "--set", "milena.allow-open-listeners=true"]));
             Assert.Matches($"^Cannot listen on 192.0.2.1:0 for the .*{option}", error.Message);
         }
     }

@@ -44,7 +44,6 @@ public sealed class RemoteClusterTests : IDisposable
 
     [Theory]
     [InlineData("needs a login by SCRAM or PLAIN", Authorizer)]
-    [InlineData("Set authorizer.class.name", "milena.security.strict=true", "milena.http.authentication=bearer")]
     [InlineData(
         "permissions of basic.auth.user.info",
         Authorizer,

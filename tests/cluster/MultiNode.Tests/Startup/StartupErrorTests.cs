@@ -126,7 +126,7 @@ public sealed class StartupErrorTests
             string[] arguments =
             [
                 "start", "--data", data.FullName, "--listen", "127.0.0.1:0", "--cluster-listen", "127.0.0.1:0",
-                "--quorum-listen", "127.0.0.1:0", option, "192.0.2.1:0",
+                "--quorum-listen", "127.0.0.1:0", option, "192.0.2.1:0", "--set", "milena.allow-open-listeners=true",
             ];
             using var node = new RunningProgram(
                 NodeProcess.WithoutHttp(new ProcessStartInfo(NodeProcess.Program, arguments)));

@@ -30,7 +30,7 @@ public sealed class WorkerSecretTests : IDisposable
     [SkippableTheory]
     [InlineData("FileConfigProvider", "${p:FOLDER/NAME:key}", "1")]
     [InlineData("DirectoryConfigProvider", "${p:FOLDER:NAME}", "key=1")]
-    public void A_strict_provider_follows_only_links_that_stay_inside(string provider, string reference, string value)
+    public void A_provider_follows_only_links_that_stay_inside(string provider, string reference, string value)
     {
         Skip.If(OperatingSystem.IsWindows(), "Windows permits links only to administrators.");
         var allowed = _folder.CreateSubdirectory("allowed").FullName;
@@ -50,15 +50,14 @@ public sealed class WorkerSecretTests : IDisposable
             ["config.providers.p.param.allowed.paths"] = allowed,
         };
 
-        Assert.Equal(value, Resolve("in", isStrict: true));
-        Assert.Equal(value, Resolve("out", isStrict: false));
-        Assert.Throws<ConfigException>(() => Resolve("out", isStrict: true));
+        Assert.Equal(value, Resolve("in"));
+        Assert.Throws<ConfigException>(() => Resolve("out"));
 
-        string? Resolve(string name, bool isStrict)
+        string? Resolve(string name)
         {
             var setting = reference.Replace("NAME", name, StringComparison.Ordinal)
                 .Replace("FOLDER", allowed, StringComparison.Ordinal);
-            return new ConfigProviders(worker, Assert.Fail, isStrict)
+            return new ConfigProviders(worker, Assert.Fail)
                 .Resolve(new Dictionary<string, string?> { ["password"] = setting })["password"];
         }
     }

@@ -29,18 +29,6 @@ public sealed class ConfinedFileTests : IDisposable
     }
 
     [SkippableFact]
-    public async Task Strict_folders_alone_report_a_link_and_follow_it()
-    {
-        await using var source = await StartAsync(("cleanup.policy", "NONE"));
-        var folders = new AllowedFolders([source.Input], isStrict: true);
-        source.OnCheckPath = path => folders.CheckUse(path, source);
-        File.CreateSymbolicLink(Path.Combine(source.Input, "a.txt"), Secret);
-
-        Assert.Equal("secret", (await source.ReadAsync(1))[0].Value);
-        Assert.Contains("milena.security.strict", source.Reported["allowed folders"], StringComparison.Ordinal);
-    }
-
-    [SkippableFact]
     public async Task A_spool_source_moves_no_file_through_a_link()
     {
         await using var source = await StartAsync(("cleanup.policy", "MOVE"));
@@ -91,8 +79,8 @@ public sealed class ConfinedFileTests : IDisposable
         Skip.If(OperatingSystem.IsWindows(), "Windows permits links only to administrators.");
         var source = FolderSource.Of<SpoolDirLineDelimitedSourceConnector>(
             [("input.file.pattern", ".*txt"), ("file.minimum.age.ms", "0"), .. settings]);
-        var folders = new AllowedFolders([source.Input], isStrict: true) { ConfinesLinks = true };
-        source.OnCheckPath = path => folders.CheckUse(path, source);
+        var folders = new AllowedFolders([source.Input]);
+        source.OnCheckPath = folders.CheckUse;
         return source.StartAsync();
     }
 }

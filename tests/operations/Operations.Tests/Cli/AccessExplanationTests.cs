@@ -47,7 +47,7 @@ public sealed partial class AccessExplanationTests(RuledCluster cluster) : IClas
     [Theory]
     [InlineData("admin", true)]
     [InlineData("limited", false)]
-    public async Task A_node_without_a_broker_warns_if_its_users_share_an_administrators_login(string user, bool warns)
+    public async Task A_node_without_a_broker_ends_if_its_clients_share_an_administrators_login(string user, bool ends)
     {
         await using var client = await NewUserAsync("limited");
         await File.WriteAllTextAsync(
@@ -58,16 +58,13 @@ public sealed partial class AccessExplanationTests(RuledCluster cluster) : IClas
             "--roles", "rest", "--rest-listen", "127.0.0.1:0",
             "--client-config", _configFile,
             "--bootstrap-server", cluster.Broker.BootstrapServers,
-            "--set", "milena.http.authentication=basic",
-            "--set", "listener.name.http.plain.sasl.jaas.config=PlainLoginModule required user_eve=secret;",
         ];
         var configuration = NodeConfiguration.Load(CommandLine.Parse(NodeModules.All, arguments), []);
         await using var node =
             await MilenaNode.StartAsync(configuration, NullLoggerFactory.Instance, TimeProvider.System, Wait.Token());
 
-        var health = await node.Context.Get<AlertsService>().GetHealthAsync(Wait.Timeout, Wait.Token());
-
-        Assert.Equal(warns, health.Alerts.Any(alert => alert.Id == "ServiceWarnings shared permissions"));
+        var reason = node.Ended.IsCompleted ? (await node.Ended).Reason : "";
+        Assert.Equal(ends, reason.Contains("Set authorizer.class.name", StringComparison.Ordinal));
     }
 
     [Fact]
@@ -208,10 +205,6 @@ public sealed partial class AccessExplanationTests(RuledCluster cluster) : IClas
             "It follows a built-in rule",
             (await RunAsync("admin", "acl why Service:scheduler produce --topic reminders")).Succeeded());
     }
-
-    [Fact]
-    public async Task The_doctor_gives_a_secured_cluster_the_command_for_the_strict_rules() =>
-        Assert.Contains("--set milena.security.strict=true", (await RunAsync("admin", "doctor")).Output);
 
     [Fact]
     public async Task The_explanation_applies_given_groups_and_names_groups_that_would_change_the_result()

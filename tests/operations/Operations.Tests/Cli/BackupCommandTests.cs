@@ -77,7 +77,7 @@ public sealed class BackupCommandTests(BackupCommandTests.Source milena)
         Assert.Equal(await Client.Admin.DescribeAclsAsync(), await target.Client.Admin.DescribeAclsAsync());
         Assert.Equal(
             1e6, (await target.Client.Admin.DescribeQuotasAsync())[new QuotaEntity("alice")]["producer_byte_rate"]);
-        using var http = new HttpClient();
+        using var http = CreateRegistryClient();
         Assert.Contains(
             "\\\"string\\\"",
             await http.GetStringAsync($"{target.SchemaRegistryUrl}/subjects/orders-value/versions/1"));
@@ -282,7 +282,7 @@ public sealed class BackupCommandTests(BackupCommandTests.Source milena)
             "sharers", new Dictionary<TopicPartition, long> { [new("orders", 0)] = 4 })).ThrowIfFailed();
         await Client.Admin.AlterConfigAsync(ConfigResource.Group("halfway"), "consumer.session.timeout.ms", "50000");
         await Client.Admin.AlterConfigAsync(ConfigResource.AllBrokers, "message.max.bytes", "2000000");
-        using var http = new HttpClient();
+        using var http = CreateRegistryClient();
         using var registered = await http.PostAsJsonAsync(
             $"{milena.Broker.SchemaRegistryUrl}/subjects/orders-value/versions", new { schema = "\"string\"" });
         registered.EnsureSuccessStatusCode();
@@ -359,9 +359,13 @@ public sealed class BackupCommandTests(BackupCommandTests.Source milena)
         Settings = new Dictionary<string, string>
         {
             ["authorizer.class.name"] = "org.apache.kafka.metadata.authorizer.StandardAuthorizer",
-            ["super.users"] = "User:ANONYMOUS",
+            ["super.users"] = "User:ANONYMOUS;User:root",
+            ["sasl.jaas.config"] = "PlainLoginModule required user_root=secret;",
         },
     };
+
+    private static HttpClient CreateRegistryClient() =>
+        new() { DefaultRequestHeaders = { Authorization = new("Basic", Convert.ToBase64String("root:secret"u8)) } };
 
     public sealed class Source() : MilenaFixture(Options);
 }

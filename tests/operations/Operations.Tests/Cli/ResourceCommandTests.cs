@@ -171,10 +171,10 @@ public sealed class ResourceCommandTests(WholeNode node)
     [Fact]
     public async Task A_plan_warns_of_unknown_settings_and_suggests_similar_names()
     {
-        var run = AssertSuccess(await node.RunAsync("plan", node.Write("""
+        var run = AssertSuccess(await node.RunAsync("plan", node.Write($$"""
             connectors:
               mistyped:
-                settings: {connector.class: FileStreamSink, topics: a, file: a.txt, errors.tolerence: all}
+                settings: {connector.class: FileStreamSink, topics: a, file: '{{node.Folder}}/a', errors.tolerence: all}
             sql: |
               SET 'ksql.fail.on.deserialisation.error' = 'true';
               SET 'auto.ofset.reset' = 'earliest';

@@ -24,8 +24,6 @@ public sealed class SecureCommandTests : IDisposable
             (await ReadAsync("node-1.properties")).ReplaceLineEndings("\n"),
             StringComparison.Ordinal);
         Assert.Contains(
-            "\nmilena.connect.files.strict=true", await ReadAsync("node-1.properties"), StringComparison.Ordinal);
-        Assert.Contains(
             "\nmilena.add-scram=SCRAM-SHA-512,SCRAM-SHA-256=[name=admin,",
             await ReadAsync("node-1.properties"),
             StringComparison.Ordinal);

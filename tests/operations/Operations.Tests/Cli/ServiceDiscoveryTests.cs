@@ -17,7 +17,7 @@ public sealed class ServiceDiscoveryTests(WholeNode node)
     [InlineData("sql", "-e", "SHOW STREAMS;")]
     public async Task A_file_that_names_only_the_brokers_finds_each_service(params string[] command)
     {
-        var run = await RunAsync(command, $"bootstrap.servers={node.Server}");
+        var run = await RunAsync(command, $"bootstrap.servers={node.Server}\nbasic.auth.user.info={WholeNode.Login}");
 
         Assert.DoesNotContain("not found through the brokers", run.Errors);
         Assert.DoesNotContain("Nothing is installed in /", run.Errors);

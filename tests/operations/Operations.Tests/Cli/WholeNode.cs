@@ -11,13 +11,16 @@ namespace Milena.Operations.Tests.Cli;
 /// </summary>
 public sealed class WholeNode : IAsyncLifetime
 {
+    /// <summary>The name and password of a super user of the services.</summary>
+    public const string Login = "root:open-sesame";
+
     private ServiceNode _node = null!;
 
     public string Folder { get; } = Directory.CreateTempSubdirectory("milena-resources-").FullName;
 
     public string Server => _node.Address;
 
-    public string Metrics => $"http://{_node.Health.Authority}";
+    public string Metrics => AddLogin(_node.Health);
 
     /// <summary>An address at which nothing listens.</summary>
     public string UnusedAddress { get; } = $"127.0.0.1:{FreePorts.One()}";
@@ -25,8 +28,8 @@ public sealed class WholeNode : IAsyncLifetime
     /// <summary>The options that name the brokers and all services.</summary>
     public string[] Options =>
         [
-            "--server", Server, "--registry", $"{_node.Registry}", "--worker", $"{_node.Connect}", "--sql",
-            $"{_node.Sql}",
+            "--server", Server, "--registry", AddLogin(_node.Registry), "--worker", AddLogin(_node.Connect),
+            "--sql", AddLogin(_node.Sql),
         ];
 
     public Task<Run> RunAsync(params string[] arguments) => Run.OfAsync([.. arguments, .. Options]);
@@ -43,6 +46,8 @@ public sealed class WholeNode : IAsyncLifetime
         [RegistryModule.Port, ConnectModule.Port, SqlModule.Port],
         "authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer",
         "allow.everyone.if.no.acl.found=true",
+        "sasl.jaas.config=PlainLoginModule required user_root=open-sesame;",
+        $"milena.connect.files.folders={Path.GetTempPath()}",
         "super.users=User:ANONYMOUS;User:root");
 
     public async Task DisposeAsync()
@@ -50,6 +55,8 @@ public sealed class WholeNode : IAsyncLifetime
         await _node.DisposeAsync();
         Directory.Delete(Folder, recursive: true);
     }
+
+    private static string AddLogin(Uri service) => $"http://{Login}@{service.Authority}";
 }
 
 [CollectionDefinition(nameof(WholeNode))]

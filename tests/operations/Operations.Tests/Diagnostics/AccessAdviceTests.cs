@@ -62,7 +62,7 @@ public sealed class AccessAdviceTests : IDisposable
     {
         Skip.IfNot(TestProfile.IsNightly, NightlyOnlyReason);
         _commands.AddServices();
-        Start();
+        _node.Start();
         await _commands.SucceedAsync("""
             sql -e "CREATE STREAM orders (n INT) WITH (KAFKA_TOPIC='orders', VALUE_FORMAT='JSON', PARTITIONS=1);
             CREATE STREAM copies AS SELECT * FROM orders;"
@@ -73,9 +73,7 @@ public sealed class AccessAdviceTests : IDisposable
         _node.Stop();
 
         Start(
-            "milena.security.strict=true",
             "milena.services.child-process=true",
-            "milena.http.authentication=basic",
             "sasl.jaas.config=org.apache.kafka.common.security.plain.PlainLoginModule required user_admin=secret;",
             $"milena.connect.files.folders={_files.Folder}");
         var login = _files.Write("admin.properties", "basic.auth.user.info=admin:secret");

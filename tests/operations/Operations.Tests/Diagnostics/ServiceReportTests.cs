@@ -36,13 +36,14 @@ public sealed class ServiceReportTests
     {
         Skip.IfNot(TestProfile.IsNightly, NightlyOnlyReason);
         using var node = new NodeProcess();
-        var commands = new NodeCommands(node);
+        var commands = new NodeCommands(node) { Login = "root:secret@" };
         commands.AddServices();
         string[] settings =
         [
             "--set", "milena.audit.topic=audit", "--set", "ksql.logging.processing.topic.name=errors",
             "--set", "authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer",
             "--set", "allow.everyone.if.no.acl.found=true",
+            "--set", "sasl.jaas.config=PlainLoginModule required user_root=secret;",
         ];
         node.Start(settings);
         await using var alerts = new AlertWatch(node.Address);

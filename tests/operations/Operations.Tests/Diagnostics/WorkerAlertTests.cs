@@ -62,7 +62,9 @@ public sealed class WorkerAlertTests(RuledCluster ruled) : IClassFixture<RuledCl
             rule with { ResourceName = "connect-status" },
             rule with { ResourceType = AclResourceType.Group, ResourceName = "*" },
         ];
-        (await ruled.Broker.Client.Admin.CreateAclsAsync(rules)).ThrowIfFailed();
+        var ofWorker = rules.Select(granted => granted with { Principal = "User:worker" });
+        (await ruled.Broker.Client.Admin.CreateAclsAsync([.. rules, .. ofWorker])).ThrowIfFailed();
+        await ruled.Broker.Client.Admin.SetScramPasswordAsync("worker", "secret");
         var login = Path.Combine(_folder, "admin.properties");
         await File.WriteAllLinesAsync(
             login,
@@ -70,7 +72,8 @@ public sealed class WorkerAlertTests(RuledCluster ruled) : IClassFixture<RuledCl
                 "security.protocol=SASL_PLAINTEXT", "sasl.mechanism=SCRAM-SHA-512", "sasl.username=admin",
                 "sasl.password=secret",
             ]);
-        await using (var open = await StartWorkerAsync(ruled.Broker, "--client-config", login))
+        await using (var open = await StartWorkerAsync(
+            ruled.Broker, "--client-config", login, "--set", "milena.client.sasl.username=worker"))
         {
             await ApplyAsync(open, "early");
         }
@@ -78,7 +81,6 @@ public sealed class WorkerAlertTests(RuledCluster ruled) : IClassFixture<RuledCl
         await using var node = await StartWorkerAsync(
             ruled.Broker,
             "--client-config", login,
-            "--set", "milena.security.strict=true",
             "--set", "milena.http.authentication=basic",
             "--set", "listener.name.http.plain.sasl.jaas.config=PlainLoginModule required user_admin=secret;",
             "--set", "authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer");

@@ -110,10 +110,10 @@ public sealed class ForeignHostTests
     }
 
     [Theory]
-    [InlineData(null)]
+    [InlineData(typeof(RejectedException))]
     [InlineData(null, "*")]
     [InlineData(typeof(RejectedException), "localhost")]
-    public async Task A_wildcard_listener_checks_host_names_only_if_allowed_hosts_is_set(
+    public async Task A_wildcard_listener_checks_host_names_unless_all_are_allowed(
         Type? expectedError, params string[] allowed)
     {
         var guard = new SiteGuard(

@@ -70,7 +70,10 @@ public sealed class PlantedSecretTests(ConsoleFixture browser) : IAsyncLifetime
             "--set", "connect.config.providers.file.class=FileConfigProvider"));
         _client = MilenaClient.Connect(_node.Address);
         await _client.Admin.CreateAclsAsync(
-            [new(AclResourceType.Cluster, "kafka-cluster", "User:vera", AclOperation.Describe)]);
+        [
+            new(AclResourceType.Cluster, "kafka-cluster", "User:vera", AclOperation.Describe),
+            new(AclResourceType.Topic, "*", "User:vera", AclOperation.Read),
+        ]);
         await _client.Admin.EnsureTopicsAsync([new NewTopic("orders"), new NewTopic("letters")]);
         await _client.SendAsync("orders", "1", "{}");
         await CreateConnectorAsync(
@@ -261,9 +264,10 @@ public sealed class PlantedSecretTests(ConsoleFixture browser) : IAsyncLifetime
 
         AssertNoSecret("doctor", await RunAsync(["doctor", "--server", _node.Address]));
         AssertNoSecret("export", await RunAsync(["export", "--only", "connectors", .. ClusterOptions]), "bearer.token");
+        var metrics = Metrics.Replace("//", "//vera:wonderland@", StringComparison.Ordinal);
         AssertNoSecret(
             "bundle",
-            await RunAsync(["debug", "bundle", PathOf("bundle.zip"), "--metrics", Metrics, .. ClusterOptions]));
+            await RunAsync(["debug", "bundle", PathOf("bundle.zip"), "--metrics", metrics, .. ClusterOptions]));
         await using var zip = await ZipFile.OpenReadAsync(PathOf("bundle.zip"));
         foreach (var entry in zip.Entries)
         {

@@ -31,11 +31,16 @@ public sealed class RandomWalkTests(ConsoleFixture browser)
             [RegistryModule.Port, ConnectModule.Port, SqlModule.Port],
             "authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer",
             "allow.everyone.if.no.acl.found=true",
+            "sasl.jaas.config=PlainLoginModule required user_root=secret;",
+            $"milena.connect.files.folders={Path.GetTempPath()}",
             "transaction.state.log.num.partitions=1");
         await CreateResourcesAsync(node);
         using var logs = new CapturedLogs { MinLevel = LogLevel.Warning };
         await using var server = await ConsoleServer.BindAsync(new IPEndPoint(IPAddress.Loopback, 0), logs);
-        server.Open(new ClusterClients(node.Client, node.Registry, node.Connect, node.Sql));
+        server.Open(new ClusterClients(node.Client, node.Registry, node.Connect, node.Sql)
+        {
+            Handler = CreateHandler(),
+        });
         page.PageError += (_, error) => logs.Messages.Add($"In the browser: {error}");
         await page.GotoAsync(new Uri(server.Address, "topics/orders").AbsoluteUri);
 
@@ -58,6 +63,9 @@ public sealed class RandomWalkTests(ConsoleFixture browser)
         await page.CloseAsync();
     }
 
+    private static SocketsHttpHandler CreateHandler() =>
+        new() { Credentials = new NetworkCredential("root", "secret") };
+
     private static async Task CreateResourcesAsync(ServiceNode node)
     {
         var admin = node.Client.Admin;
@@ -69,7 +77,7 @@ public sealed class RandomWalkTests(ConsoleFixture browser)
         var rule = new AclRule(AclResourceType.Topic, "ord", "User:*", AclOperation.All, Pattern: AclPattern.Prefixed);
         (await admin.CreateAclsAsync([rule])).ThrowIfFailed();
 
-        using var http = new HttpClient();
+        using var http = new HttpClient(CreateHandler());
         foreach (var type in new[] { "int", "long" })
         {
             using var schema = new StringContent($$"""{"schema":"\"{{type}}\""}""", null, "application/json");
@@ -84,7 +92,7 @@ public sealed class RandomWalkTests(ConsoleFixture browser)
             ["topic"] = "lines",
             ["file"] = Path.Combine(Path.GetTempPath(), "milena-never-written.txt"),
         });
-        using var sqlHttp = new HttpClient { BaseAddress = node.Sql };
+        using var sqlHttp = new HttpClient(CreateHandler()) { BaseAddress = node.Sql };
         using var sql = new SqlClient(sqlHttp);
         await sql.ExecuteAsync("""
             CREATE STREAM orders (total INT) WITH (KAFKA_TOPIC='orders', VALUE_FORMAT='JSON');

@@ -22,13 +22,6 @@ internal sealed class SecuredCluster(IReadOnlyList<string> hosts, string admin, 
 
     public const int ServicePortStep = 10;
 
-    private const string ConnectorFiles = """
-
-        # Connectors may use files only within the folders that milena.connect.files.folders lists.
-        milena.connect.files.strict=true
-
-        """;
-
     private readonly string _adminPassword = GeneratePassword();
     private readonly string _nodePassword = GeneratePassword();
 
@@ -40,7 +33,6 @@ internal sealed class SecuredCluster(IReadOnlyList<string> hosts, string admin, 
         var index = number - 1;
         var serviceAddresses = ports.Select(
             port => $"{port.Setting}={GetAddress(index, port.DefaultPort, ServicePortStep)}");
-        var connectorSettings = ports.Any(port => port.Key == "connect") ? ConnectorFiles : "";
         return $"""
             # Node {number} of {hosts.Count}. Paths are those of the folder that the node starts in.
             node.id={number}
@@ -72,9 +64,7 @@ internal sealed class SecuredCluster(IReadOnlyList<string> hosts, string admin, 
             {string.Join('\n', serviceAddresses)}
             {NodeKeys.HttpAuthentication}=basic
             {NodeKeys.HttpTls}=true
-            {NodeKeys.AllowOpenListeners}=false
-            {NodeKeys.StrictSecurity}=true
-            {connectorSettings}
+
             """;
     }
 

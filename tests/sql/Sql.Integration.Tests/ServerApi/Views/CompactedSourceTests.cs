@@ -29,6 +29,7 @@ public sealed class CompactedSourceTests : IAsyncLifetime
             $"ksql.server.command.response.timeout.ms={Wait.Timeout.TotalMilliseconds}",
             "--set", "log.cleaner.backoff.ms=20", "--set", "allow.everyone.if.no.acl.found=true",
             "--set", "authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer",
+            "--set", "sasl.jaas.config=PlainLoginModule required user_root=secret;", "--set", "super.users=User:root",
             "--set", "ksql.state.memory.bytes=1",
         ];
 
@@ -37,7 +38,7 @@ public sealed class CompactedSourceTests : IAsyncLifetime
         _cluster = await InProcessCluster.StartedAsync(
             [new SchemasModule(), sqlModule], nodes: 1, [.. BrokerFixture.Arguments, .. arguments]);
         _client = _cluster[1].CreateClient();
-        _sql = new SqlClient(_cluster[1].AddressOf(SqlModule.Port)!.Authority);
+        _sql = new SqlClient($"http://root:secret@{_cluster[1].AddressOf(SqlModule.Port)!.Authority}");
     }
 
     public async Task DisposeAsync()

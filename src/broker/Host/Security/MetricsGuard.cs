@@ -1,0 +1,48 @@
+using System.Net;
+using Microsoft.AspNetCore.Http;
+using Milena.Host.Configuration;
+using Milena.Http;
+using Milena.Security;
+
+namespace Milena.Host;
+
+/// <summary>Decides which clients of the metrics port may read it, and which may drain the node.</summary>
+/// <param name="needsLogin">See <see cref="NodeConfiguration.MetricsNeedLogin"/>.</param>
+/// <param name="security">That of the node's HTTP services; null if they have none.</param>
+internal sealed class MetricsGuard(bool needsLogin, HttpSecurity? security)
+{
+    /// <exception cref="RejectedException">The client may not make this request.</exception>
+    public async Task AuthorizeAsync(HttpContext context)
+    {
+        var isReading = HttpMethods.IsGet(context.Request.Method);
+        if (needsLogin)
+        {
+            await RequireLoginAsync(context, isReading);
+        }
+        else if (!isReading && !IsFromThisMachine(context.Connection))
+        {
+            throw new RejectedException(
+                StatusCodes.Status403Forbidden,
+                $"Without {NodeKeys.HttpAuthentication}, only a client on its own machine may drain this node.");
+        }
+    }
+
+    private static bool IsFromThisMachine(ConnectionInfo connection) =>
+        connection.RemoteIpAddress is { } client
+        && (IPAddress.IsLoopback(client) || client.Equals(connection.LocalIpAddress));
+
+    /// <summary>A client on loopback needs a login too, because it may be a proxy.</summary>
+    private Task RequireLoginAsync(HttpContext context, bool isReading)
+    {
+        if (security?.Logins is not { Challenges.Count: > 0 } logins)
+        {
+            throw new RejectedException(
+                StatusCodes.Status403Forbidden,
+                $"This port has no TLS, and so takes only passwords and tokens. Set {NodeKeys.HttpAuthentication}=basic.");
+        }
+
+        return isReading
+            ? context.RequireLoginAsync(logins, Operation.Describe, security.Audit, "metrics")
+            : context.RequireLoginAsync(logins, Operation.Alter, security.Audit, "drain");
+    }
+}
