@@ -14,6 +14,7 @@ x-node: &node
   stop_grace_period: 60s
 
 x-cluster: &cluster
+  MILENA_ALLOW_OPEN_LISTENERS: "true"
   MILENA_JOIN: broker1:4053,broker2:4053,broker3:4053
   KAFKA_LISTENER_SECURITY_PROTOCOL_MAP: PLAINTEXT:PLAINTEXT,HOST:PLAINTEXT
 

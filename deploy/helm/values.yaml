@@ -28,6 +28,9 @@ settings:
 # A Secret whose keys become variables of the nodes, for what must not stand in settings: MILENA_ADD_SCRAM, KAFKA_SASL_JAAS_CONFIG.
 variablesSecret: ""
 
+# Lets the cluster run without logins, so that every pod can read and change everything. values-logins.yaml sets up logins instead.
+allowOpenListeners: false
+
 listener:
   port: 9092
   # PLAINTEXT, SSL, SASL_PLAINTEXT or SASL_SSL. Settings for authentication go to settings.
@@ -55,7 +58,7 @@ tls:
   # A Secret with tls-combined.pem (key and certificates) and ca.crt. cert-manager makes it with additionalOutputFormats: [{ type: CombinedPEM }].
   secret: ""
 
-# HTTP services inside the cluster. They have no authentication unless settings has milena.http.authentication.
+# HTTP services inside the cluster. They have the logins and the TLS of the listener, unless settings has milena.http.authentication.
 http:
   enabled: false
 

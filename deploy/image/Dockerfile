@@ -1,8 +1,9 @@
 # An image of the node that takes the settings of Kafka's own image. Build it in the repository's folder, then start a node:
 #   docker build -f deploy/image/Dockerfile -t milena .
-#   docker run -p 9092:9092 milena
-# In Testcontainers, .NET: new KafkaBuilder("milena").WithVendor(KafkaVendor.ApacheSoftwareFoundation)
-# Java: new KafkaContainer(DockerImageName.parse("milena").asCompatibleSubstituteFor("apache/kafka"))
+#   docker run -p 127.0.0.1:9092:9092 -e MILENA_ALLOW_OPEN_LISTENERS=true milena
+# A node without logins needs that variable, because it listens on the container's address.
+# In Testcontainers, .NET: new KafkaBuilder("milena").WithVendor(KafkaVendor.ApacheSoftwareFoundation).WithEnvironment("MILENA_ALLOW_OPEN_LISTENERS", "true")
+# Java: new KafkaContainer(DockerImageName.parse("milena").asCompatibleSubstituteFor("apache/kafka")).withEnv("MILENA_ALLOW_OPEN_LISTENERS", "true")
 # For several processors: docker buildx build --platform linux/amd64,linux/arm64 -f deploy/image/Dockerfile -t NAME --push .
 # The compiler runs on the processor of the machine that builds, since emulation would take many times as long.
 FROM --platform=$BUILDPLATFORM mcr.microsoft.com/dotnet/sdk:11.0 AS build

@@ -4,6 +4,10 @@
 {{- $join = append $join (printf "%s-%d.%s:4053" $nodes $i $nodes) }}
 {{- end }}
 {{- $external := .Values.external }}
+{{- $protocols := list .Values.listener.protocol (and $external.type $external.protocol) }}
+{{- if and (has "PLAINTEXT" $protocols) (not .Values.allowOpenListeners) }}
+{{- fail "A PLAINTEXT listener lets every client in: set up logins as values-logins.yaml does, or set allowOpenListeners=true." }}
+{{- end }}
 apiVersion: apps/v1
 kind: StatefulSet
 metadata:
@@ -101,6 +105,12 @@ spec:
             - { name: ZONE, valueFrom: { fieldRef: { fieldPath: "metadata.labels['topology.kubernetes.io/zone']" } } }
             {{- if eq $external.type "NodePort" }}
             - { name: MACHINE, valueFrom: { fieldRef: { fieldPath: status.hostIP } } }
+            {{- end }}
+            {{- if .Values.allowOpenListeners }}
+            - { name: MILENA_ALLOW_OPEN_LISTENERS, value: "true" }
+            {{- end }}
+            {{- with (.Values.ingress).hosts }}
+            - { name: MILENA_HTTP_ALLOWED_HOSTS, value: {{ values . | sortAlpha | join "," | quote }} }
             {{- end }}
             {{- $listen := ternary "0.0.0.0:" "127.0.0.1:" .Values.http.enabled }}
             - { name: MILENA_REGISTRY_LISTEN, value: "{{ $listen }}8081" }

@@ -27,7 +27,7 @@ public sealed class AddressTests : IDisposable
         _node.StartCommand(
         [
             "unshare", .. UnshareArguments, "milena", "start", "--data", _node.Data, "--set",
-            $"listeners=PLAINTEXT://:{Port}",
+            $"listeners=PLAINTEXT://:{Port}", "--set", "milena.allow-open-listeners=true",
         ]);
         _node.AwaitOutput("kcat -b");
         Assert.Contains($"kcat -b kafka1.example.com:{Port}", _node.Greeting, StringComparison.Ordinal);

@@ -9,13 +9,19 @@ namespace Milena.Repository.Tests;
 internal static class ComposeFile
 {
     /// <summary>Runs the setup services that others wait for to completion, then starts the other services.</summary>
+    /// <param name="addsOpenListeners">Whether each service gets <c>MILENA_ALLOW_OPEN_LISTENERS</c>.</param>
     /// <returns>The running containers, keyed by service name.</returns>
-    public static Dictionary<string, RunningProgram> Up(ContainerHost host, string path)
+    public static Dictionary<string, RunningProgram> Up(ContainerHost host, string path, bool addsOpenListeners)
     {
         var services = Read(path);
         foreach (var (name, service) in services)
         {
             host.Connect(name);
+            if (addsOpenListeners)
+            {
+                service!["environment"]!["MILENA_ALLOW_OPEN_LISTENERS"] = "true";
+            }
+
             foreach (var port in service!["ports"]?.AsArray() ?? [])
             {
                 host.Publish(

@@ -11,11 +11,11 @@ public sealed class ComposeTests
     [SkippableTheory]
     [InlineData("compose.yaml")]
     [InlineData("compose.services.yaml")]
-    public void Unauthenticated_HTTP_services_are_published_only_on_loopback(string file)
+    public void Unauthenticated_ports_are_published_only_on_loopback(string file)
     {
         var ports = ComposeFile.Read(Checkout.PathOf("deploy", "compose", file))
             .SelectMany(service => service.Value!["ports"]!.AsArray())
-            .Where(port => (int)port!["target"]! is not (9092 or 9093 or 9094)).ToList();
+            .ToList();
         Assert.NotEmpty(ports);
         Assert.All(ports, port => Assert.Equal("127.0.0.1", (string?)port!["host_ip"]));
     }
@@ -84,12 +84,12 @@ public sealed class ComposeTests
     [InlineData("single-node/file-input", 9093, true)]
     [InlineData("cluster/combined/plaintext", 29092, false)]
     [InlineData("cluster/combined/ssl", 29093, true)]
-    public void An_example_of_Kafkas_image_runs_unchanged(string example, int port, bool hasTls)
+    public void An_example_of_Kafkas_image_runs_with_open_listeners_allowed(string example, int port, bool hasTls)
     {
         var sources = Environment.GetEnvironmentVariable("KAFKA_SOURCES");
         Skip.If(string.IsNullOrEmpty(sources), "KAFKA_SOURCES names no working copy of Apache Kafka.");
         var file = $"{sources}/docker/examples/docker-compose-files/{example}/docker-compose.yml";
-        using var host = StartServices(file);
+        using var host = StartServices(file, addsOpenListeners: true);
         var options = $"--server localhost:{port}{(hasTls ? " --config docker/examples/fixtures/client-secrets/client-ssl.properties" : "")}";
         host.Run($"ln -s '{sources}/docker' docker");
         host.RunUntilSuccess(
@@ -98,14 +98,14 @@ public sealed class ComposeTests
         host.Run("grep -q cluster.id=4L6g3nShT-eMCtK--X86sw $(find root-* -name meta.properties)");
     }
 
-    private static ContainerHost StartServices(string file)
+    private static ContainerHost StartServices(string file, bool addsOpenListeners = false)
     {
         Skip.IfNot(TestProfile.IsNightly, "it starts several nodes; PROFILE=nightly has it");
         Clients.Require("kcat", "apt-get install kcat");
         var host = new ContainerHost();
         try
         {
-            ComposeFile.Up(host, file);
+            ComposeFile.Up(host, file, addsOpenListeners);
             return host;
         }
         catch

@@ -16,6 +16,7 @@ public sealed class HelmTests
         $"curl -fsS --cacert certificates/apiserver.crt -H 'Authorization: Bearer test' {Server}";
 
     private static readonly string Chart = Checkout.PathOf("deploy", "helm");
+    private static readonly string[] Template = ["template", "streams", Chart, "-f", $"{Chart}/values-logins.yaml"];
 
     [SkippableTheory]
     [InlineData("it may be NodePort, LoadBalancer", "external.type=Ingress,external.host=k{n}")]
@@ -23,10 +24,12 @@ public sealed class HelmTests
     [InlineData("an entry for each node", "external.type=NodePort,external.hosts[0]=a")]
     [InlineData("no host name", "external.type=NodePort,external.host=a b")]
     [InlineData("would let everybody in", "http.enabled=true,ingress.hosts.console=console.example.com")]
+    [InlineData("lets every client in", "listener.protocol=PLAINTEXT")]
+    [InlineData("lets every client in", "external.type=NodePort,external.protocol=PLAINTEXT")]
     public void Values_that_cannot_work_are_refused(string reason, string values)
     {
         DeploymentTools.SkipIfMissing("helm");
-        using var helm = new RunningProgram("helm", "template", "streams", Chart, "--set", values);
+        using var helm = new RunningProgram(["helm", .. Template, "--set", values]);
         Assert.Equal(1, helm.WaitForExit());
         Assert.Contains(reason, helm.Text, StringComparison.Ordinal);
     }
@@ -39,7 +42,7 @@ public sealed class HelmTests
         string values, string present, string absent)
     {
         DeploymentTools.SkipIfMissing("helm");
-        var rendered = Clients.Run("helm", [], ["template", "streams", Chart, "--set", values]);
+        var rendered = Clients.Run("helm", [], [.. Template, "--set", values]);
         Assert.Contains(present, rendered, StringComparison.Ordinal);
         Assert.DoesNotContain(absent, rendered, StringComparison.Ordinal);
     }
@@ -52,7 +55,7 @@ public sealed class HelmTests
             settings: { log.segment.bytes: 1073741824, log.cleaner.min.cleanable.ratio: 0.25, ssl.key.password: "a$$b" }
             external: { type: LoadBalancer, host: "kafka-{n}.example.com", annotations: { name: "kafka-{n}" } }
             """u8;
-        var rendered = Clients.Run("helm", values.ToArray(), ["template", "streams", Chart, "-f", "-"]);
+        var rendered = Clients.Run("helm", values.ToArray(), [.. Template, "-f", "-"]);
         string[] expected =
         [
             "bytes=1073741824\"",
@@ -68,7 +71,7 @@ public sealed class HelmTests
     public void Pods_have_what_the_restricted_policy_demands_and_keep_the_owner_of_existing_volumes()
     {
         DeploymentTools.SkipIfMissing("helm");
-        var rendered = Clients.Run("helm", "{}"u8.ToArray(), ["template", "streams", Chart, "-f", "-"]);
+        var rendered = Clients.Run("helm", "{}"u8.ToArray(), [.. Template, "-f", "-"]);
         string[] expected =
         [
             "runAsNonRoot: true",
@@ -84,7 +87,7 @@ public sealed class HelmTests
     public void The_network_policy_opens_the_metrics_port_only_to_the_named_peers()
     {
         DeploymentTools.SkipIfMissing("helm");
-        string[] arguments = ["template", "streams", Chart, "-f", "-", "-s", "templates/network-policy.yaml"];
+        string[] arguments = [.. Template, "-f", "-", "-s", "templates/network-policy.yaml"];
 
         var closed = Clients.Run("helm", "networkPolicy: { enabled: true }"u8.ToArray(), arguments);
         var opened = Clients.Run(
@@ -103,8 +106,8 @@ public sealed class HelmTests
         Clients.Require("kcat", "apt-get install kcat");
         using var host = new ContainerHost();
         StartApiServer(host);
-        Install(host, "streams", "external: { type: NodePort }");
-        Install(host, "plain", "{}");
+        Install(host, "streams", "{ allowOpenListeners: true, external: { type: NodePort } }");
+        Install(host, "logins", File.ReadAllText($"{Chart}/values-logins.yaml"));
         Install(host, "balanced", """
             listener: { protocol: SASL_SSL }
             tls: { secret: certificates }

@@ -144,6 +144,7 @@ public sealed class ImageTests : IDisposable
             {
                 ["CLUSTER_ID"] = $"id{id}",
                 ["KAFKA_NODE_ID"] = id,
+                ["MILENA_ALLOW_OPEN_LISTENERS"] = "true",
                 ["KAFKA_CONTROLLER_QUORUM_VOTERS"] = "1@node1:9093,2@node2:9093",
             },
         }));
