@@ -16,8 +16,8 @@ using Milena.Wire;
 namespace Milena.MultiNode.Tests.Access;
 
 /// <summary>
-/// A node process with the files of <c>milena secure init</c>, and a node without a broker in this process. Both have
-/// all services. The topic <c>secret</c> has a record, a schema, a stream and a connector.
+/// A secured node process, and a node without a broker in this process. Both have all services.
+/// The topic <c>secret</c> has a record, a schema, a stream and a connector.
 /// </summary>
 public sealed class SecuredNodes : IAsyncLifetime, IDisposable
 {
@@ -42,6 +42,8 @@ public sealed class SecuredNodes : IAsyncLifetime, IDisposable
     public SecuredNodes() => Process = new NodeProcess(_folder) { WorkingDirectory = _folder };
 
     public static IEnumerable<ServicePort> ServicePorts => NodeModules.All.SelectMany(module => module.Ports);
+
+    public SecuredSetup Setup { get; init; }
 
     public NodeProcess Process { get; }
 
@@ -147,8 +149,7 @@ public sealed class SecuredNodes : IAsyncLifetime, IDisposable
         var clusterAddress = $"127.0.0.1:{FreePorts.InARow(2)}";
         Process.StartCommand(
         [
-            NodeProcess.Program, "start", "--config", "node-1.properties",
-            "--set", $"listeners=CLIENTS://{Process.Address}",
+            .. SecuredStart.CreateCommand(Setup, Process),
             "--cluster-listen", clusterAddress,
             "--join", clusterAddress,
             "--metrics-listen", MetricsAddress.Authority,
@@ -219,7 +220,6 @@ public sealed class SecuredNodes : IAsyncLifetime, IDisposable
             "--set", "milena.client.schema.registry.url=",
             "--set", "authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer",
             "--set", "milena.audit.topic=audit",
-            "--set", "milena.http.authentication=basic",
             "--set", $"listener.name.http.plain.sasl.jaas.config=PlainLoginModule required {users};",
             "--set", "connect.group.id=other",
             "--set", "connect.config.storage.topic=other-connect-configs",

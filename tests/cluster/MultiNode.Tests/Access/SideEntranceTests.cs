@@ -132,6 +132,37 @@ public sealed partial class SideEntranceTests(SecuredNodes nodes) : IClassFixtur
         }
     }
 
+    [SkippableTheory]
+    [InlineData(SecuredSetup.ServerProperties)]
+    [InlineData(SecuredSetup.ImageVariables)]
+    [InlineData(SecuredSetup.HelmChart)]
+    public async Task Every_other_setup_closes_the_same_entrances_for_clients(SecuredSetup setup)
+    {
+        Skip.IfNot(TestProfile.IsNightly, "It starts two more nodes with all services.");
+        Skip.IfNot(OperatingSystem.IsLinux(), "The image and the chart are for Linux.");
+        Skip.If(
+            setup == SecuredSetup.HelmChart && ExternalProgram.Run("sh", "-c", "command -v helm").ExitCode != 0,
+            "helm is not on the path. conda-forge has kubernetes-helm.");
+        using var others = new SecuredNodes { Setup = setup };
+        try
+        {
+            await others.InitializeAsync();
+            var tests = new SideEntranceTests(others);
+            await tests.The_PostgreSQL_port_asks_for_a_password();
+            await tests.Every_Kafka_API_closes_the_connection_of_a_client_without_a_login();
+            await tests.Every_Kafka_API_rejects_a_user_without_rights();
+            await tests.Every_internal_topic_rejects_a_user_without_rights_and_one_with_a_wildcard();
+            await tests.Every_route_needs_a_login(hasBroker: true);
+            await tests.Every_route_rejects_a_user_without_rights(hasBroker: true);
+            await tests.The_metrics_port_shows_only_the_status_codes_of_probes_without_a_login_and_the_right();
+            await tests.The_metrics_port_changes_nothing_without_a_login_and_the_right();
+        }
+        finally
+        {
+            await others.DisposeAsync();
+        }
+    }
+
     private static List<int> ListListeningPorts(int process)
     {
         var files = new DirectoryInfo($"/proc/{process}/fd").GetFiles().Select(file => file.LinkTarget).ToHashSet();
