@@ -7,7 +7,6 @@ using Milena.Host;
 using Milena.Host.Configuration;
 using Milena.Node;
 using Milena.Operations.Access;
-using Milena.Operations.Modules.Monitoring;
 using Milena.Support;
 using Milena.Testing;
 
