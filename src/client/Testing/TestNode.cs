@@ -33,6 +33,10 @@ internal sealed class TestNode(
         $"{NodeKeys.AcceptableLoss}=60000",
     ];
 
+    /// <summary>Nodes with an authorizer log in to each other, also where their listener has no login.</summary>
+    private static readonly string NodeLogin =
+        $"{NodeListener.OwnLoginSetting}=PlainLoginModule required username=node password={Guid.NewGuid():N};";
+
     private readonly SemaphoreSlim _stateLock = new(1, 1);
     private readonly ILoggerFactory _logs = options.Log is { } write
         ? new TestLogs(write, options.LogLevel, id)
@@ -204,6 +208,11 @@ internal sealed class TestNode(
         if (initialVoters.Count > 1)
         {
             settings.AddRange(AkkaLink.SettingsFor(_linkName, Link));
+            if (options.Settings.ContainsKey("authorizer.class.name"))
+            {
+                settings.Insert(0, NodeLogin);
+            }
+
             arguments.AddRange(["--join", string.Join(',', initialVoters.Select(port => $"127.0.0.1:{port}"))]);
         }
 

@@ -13,7 +13,7 @@ public sealed record SecurityGaps
     /// <summary>The services that need no login, although the broker has logins or ACLs.</summary>
     public IReadOnlyList<string> OpenServices { get; init; } = [];
 
-    /// <summary>Whether other machines can act as nodes, although the broker has logins or ACLs.</summary>
+    /// <summary>Whether a secured broker still takes nodes that do not log in, as during an upgrade.</summary>
     public bool HasOpenClusterPorts { get; init; }
 
     /// <summary>The HTTP services without logins that serve a browser under any host name.</summary>

@@ -41,11 +41,6 @@ public sealed class StartScriptTests : IDisposable
     [InlineData("/absent, which is missing", "KAFKA_OPTS=-Djava.security.auth.login.config=/absent")]
     [InlineData("'LOUD' is no value", "KAFKA_LOG4J_ROOT_LOGLEVEL=LOUD")]
     [InlineData("every node here is also a broker", "KAFKA_PROCESS_ROLES=controller")]
-    [InlineData(
-        "MILENA_CLUSTER_TLS",
-        Voters,
-        "KAFKA_CONTROLLER_LISTENER_NAMES=C",
-        "KAFKA_LISTENER_SECURITY_PROTOCOL_MAP=A:PLAINTEXT, C:SSL")]
     public void Invalid_or_unsupported_variables_fail_startup_with_a_reason(string reason, params string[] variables)
     {
         var (code, output) = Run(variables);

@@ -14,8 +14,8 @@ namespace Milena.Host;
 /// </summary>
 internal static class AkkaSettings
 {
-    private const string TlsTransport =
-        $"akka.remote.dot-netty.tcp.transport-class = \"{NodeTlsTransport.ClassName}\"";
+    private const string SecuredTransport =
+        $"akka.remote.dot-netty.tcp.transport-class = \"{NodeTransport.ClassName}\"";
 
     /// <summary>Akka's timeouts after which a silent node, or the connection to it, counts as failed.</summary>
     private static readonly string[] SilenceTimeouts =
@@ -41,10 +41,11 @@ internal static class AkkaSettings
               enable-ssl = {{(configuration.ClusterTls ? "true" : "false")}}
             }
             """);
+        var transport = configuration.HasClusterLogin ? ConfigurationFactory.ParseString(SecuredTransport) : Config.Empty;
         var builtIn = LoadBuiltInConfig();
         return configuration.Akka
             .WithFallback(address)
-            .WithFallback(configuration.ClusterTls ? ConfigurationFactory.ParseString(TlsTransport) : Config.Empty)
+            .WithFallback(transport)
             .WithFallback(ScaleTimeouts(builtIn, configuration.Timeouts))
             .WithFallback(builtIn)
             .WithFallback(ConfigurationFactory.ParseString(SessionSerializer.Settings))

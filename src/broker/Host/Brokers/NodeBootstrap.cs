@@ -30,7 +30,7 @@ internal sealed record NodeBootstrap(
     DataDirectories Directories,
     bool WasEmpty) : IAsyncDisposable
 {
-    /// <summary>Null where nodes talk to each other in clear text.</summary>
+    /// <summary>Null where nodes talk to each other in clear text, and on most sole nodes.</summary>
     public ClusterTls? Tls { get; init; }
 
     public required AddressClaims Claims { get; init; }
@@ -67,15 +67,17 @@ internal sealed record NodeBootstrap(
         IdleSettings.Log(configuration, logger);
         new OpenAddresses(configuration, logger).CheckNonKafkaAddresses();
         PrivateDirectories.Protect(configuration, logger);
-        var tls = ClusterTls.Of(configuration, time, logger);
-        var transport = MetadataService.Bind(configuration, tls, time, logger);
+        var login = ClusterLogin.Of(configuration, time, logger);
+        // A sole node's listener has the same certificates, which need no second alert.
+        var tls = configuration.ClusterTls || configuration.HasSeeds ? login?.Tls : null;
+        var transport = MetadataService.Bind(configuration, login, time, logger);
         var claims = new AddressClaims(transport, configuration, time);
         if (knownClusterId is null)
         {
             claims.Listen();
         }
 
-        var system = await CreateSystemAsync(configuration, tls, transport, logs);
+        var system = await CreateSystemAsync(configuration, login, transport, logs);
         try
         {
             using var locks = DirectoryLocks.Take(DataDirectories.AllPathsOf(configuration));
@@ -138,15 +140,15 @@ internal sealed record NodeBootstrap(
 
     /// <param name="transport">Disposed if the actor system cannot be created.</param>
     private static async Task<ActorSystem> CreateSystemAsync(
-        NodeConfiguration configuration, ClusterTls? tls, TcpQuorumTransport transport, ILoggerFactory logs)
+        NodeConfiguration configuration, ClusterLogin? login, TcpQuorumTransport transport, ILoggerFactory logs)
     {
         try
         {
             var settings = AkkaSettings.Of(configuration);
             var setup = BootstrapSetup.Create().WithConfig(settings).And(new NodeLogsSetup(logs));
-            if (tls is not null)
+            if (login is not null)
             {
-                setup = setup.And(new NodeTlsSetup(tls));
+                setup = setup.And(new NodeTransportSetup(login));
             }
 
             // ActorSystem.Create would first load 4 MB of XML libraries to read an App.config, and then ignore it.

@@ -1,7 +1,7 @@
 namespace Milena.Host;
 
 /// <summary>The certificates and passwords that a node's next connections depend on. It holds no secret.</summary>
-/// <param name="Trust">Null without <c>milena.cluster-tls</c>.</param>
+/// <param name="Trust">Null unless nodes prove themselves by certificate.</param>
 /// <param name="PasswordStep">The step of <c>milena secure change-password</c> that is in force; null for none.</param>
 public sealed record CredentialStatus(
     IReadOnlyList<CertificateStatus> Certificates, NodeTrustStatus? Trust, string? PasswordStep);
@@ -15,9 +15,7 @@ public sealed record CertificateStatus(string Name, DateTimeOffset End, string? 
 
 /// <summary>What nodes compare to see whether they accept each other's certificates.</summary>
 /// <param name="Chain">The key ids of the node's certificate and its issuers; empty if it does not trust them.</param>
-/// <param name="IsSharedWithClients">Whether a client's certificate from a trusted CA would pass for a node's.</param>
-public sealed record NodeTrustStatus(
-    IReadOnlyList<string> Chain, IReadOnlyList<CertificateSummary> Trusted, bool IsSharedWithClients);
+public sealed record NodeTrustStatus(IReadOnlyList<string> Chain, IReadOnlyList<CertificateSummary> Trusted);
 
 /// <param name="KeyId">A hash of the public key, which stays the same when a CA's certificate is prolonged.</param>
 public sealed record CertificateSummary(string KeyId, string Subject, DateTimeOffset Start, DateTimeOffset End);

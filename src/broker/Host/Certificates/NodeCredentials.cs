@@ -1,17 +1,13 @@
 using Milena.Host.Configuration;
-using Milena.Metadata.Image;
-using Milena.Settings;
 
 namespace Milena.Host;
 
 /// <summary>Judges the certificates that a node has loaded, for its alerts and metrics.</summary>
-/// <param name="tls">Null without <c>milena.cluster-tls</c>.</param>
+/// <param name="tls">Null if the ports between nodes have no certificates to judge.</param>
 /// <param name="listUses">The ports and links that have TLS, except those between nodes.</param>
 internal sealed class NodeCredentials(
     NodeConfiguration configuration, ClusterTls? tls, Func<IEnumerable<CertificateUse>> listUses, TimeProvider time)
 {
-    private static readonly string[] TrustStoreSettings = ["ssl.truststore.location", "ssl.truststore.certificates"];
-
     private readonly BrokerLogin? _login = BrokerSecurity.FindPlainLogin(configuration);
 
     public CredentialStatus ReadStatus()
@@ -26,22 +22,27 @@ internal sealed class NodeCredentials(
         }
 
         var betweenNodes = new CertificateUse("cluster", tls.Stores, ShowsOwn: true, ChecksPeers: true);
-        var trust = ReadTrust(betweenNodes);
         var status = betweenNodes.ReadStatus(now)!;
-        certificates.Add(status with { Problem = status.Problem ?? FindRejection(betweenNodes, trust) });
+        if (tls.Rule is not { } rule)
+        {
+            return new CredentialStatus([.. certificates, status], Trust: null, passwordStep);
+        }
+
+        var trust = ReadTrust(betweenNodes);
+        certificates.Add(status with { Problem = status.Problem ?? FindRejection(tls, rule, trust) });
         return new CredentialStatus(certificates, trust, passwordStep);
     }
 
-    private NodeTrustStatus ReadTrust(CertificateUse betweenNodes)
+    private static NodeTrustStatus ReadTrust(CertificateUse betweenNodes)
     {
         var trusted = betweenNodes.ReadTrusted();
         var chain = betweenNodes.ReadChain().ConvertAll(certificate => certificate.KeyId);
         var isTrusted = trusted.Exists(authority => chain.Contains(authority.KeyId));
-        return new NodeTrustStatus(isTrusted ? chain : [], trusted, IsTrustSharedWithClients());
+        return new NodeTrustStatus(isTrusted ? chain : [], trusted);
     }
 
     /// <summary>Finds why nodes with the same settings as this one would reject its certificate.</summary>
-    private string? FindRejection(CertificateUse betweenNodes, NodeTrustStatus trust)
+    private string? FindRejection(ClusterTls betweenNodes, NodeCertificateRule rule, NodeTrustStatus trust)
     {
         var certificate = betweenNodes.Stores.Current.Identity!.TargetCertificate;
         if (trust.Chain.Count == 0)
@@ -50,28 +51,10 @@ internal sealed class NodeCredentials(
         }
 
         var quorumHost = (configuration.QuorumListen ?? configuration.ClusterListen).Host;
-        var isHostChecked = betweenNodes.Stores.Options.CheckHostName
+        var isHostChecked = betweenNodes.ChecksQuorumHost
             && configuration.Join.Count > 0
             && Uri.CheckHostName(quorumHost) != UriHostNameType.Unknown;
-        var defect = new NodeCertificateRule(configuration.ClusterTlsName)
-            .FindDefect(certificate, isHostChecked ? quorumHost : null);
+        var defect = rule.FindDefect(certificate, isHostChecked ? quorumHost : null);
         return defect is null ? null : $"Other nodes refuse it, because {defect}.";
     }
-
-    private bool IsTrustSharedWithClients()
-    {
-        if (configuration.ClusterTlsName is not null || HasOwnTrustStore(BrokerEndPoint.ClusterListener))
-        {
-            return false;
-        }
-
-        var ofBrokers = BrokerSecurity.FindInterBrokerListener(configuration);
-        var isForBrokersOnly = ofBrokers is not null && configuration.Listeners.Count > 1;
-        return !isForBrokersOnly || !HasOwnTrustStore(ofBrokers!.Name);
-    }
-
-    /// <summary>A setting that repeats the broker's trust store keeps no client out.</summary>
-    private bool HasOwnTrustStore(string listener) => TrustStoreSettings.Any(setting =>
-        configuration.Kafka.FindSet(ListenerSettings.NameOf(listener, setting)) is { } store
-        && store != configuration.Kafka.FindSet(setting));
 }

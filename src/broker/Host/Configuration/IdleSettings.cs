@@ -16,7 +16,7 @@ internal static partial class IdleSettings
         ["process.roles"] = "every node is a broker, and votes on the metadata where the cluster needs it to",
         ["controller.quorum.voters"] = JoinExplanation,
         ["controller.quorum.bootstrap.servers"] = JoinExplanation,
-        ["controller.listener.names"] = "these listeners are not opened, since nodes talk to each other at --cluster-listen and --quorum-listen",
+        ["controller.listener.names"] = "these listeners are not opened, and only lend their TLS and login to --cluster-listen and --quorum-listen",
     }.ToFrozenDictionary();
 
     /// <summary>The settings whose classes may reject what Kafka itself would accept.</summary>

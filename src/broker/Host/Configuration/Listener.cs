@@ -122,7 +122,7 @@ public sealed record Listener(string Name, HostPort Bind, HostPort Advertised, s
     }
 
     /// <summary>Parses the protocol map. If a name appears twice, the last entry counts, as in Kafka.</summary>
-    private static Dictionary<string, string> ParseProtocolMap(string text)
+    internal static Dictionary<string, string> ParseProtocolMap(string text)
     {
         var protocols = new Dictionary<string, string>();
         foreach (var pair in SettingDefinition.SplitList(text)

@@ -44,14 +44,15 @@ public sealed record NodeConfiguration
         MetricsListen = ServiceAddress.Parse(
             settings.GetValueOrDefault(NodeKeys.MetricsListen), NodeKeys.MetricsListen);
         ClusterTls = settings.Flag(NodeKeys.ClusterTls, @default: false);
-        ClusterTlsName = ClusterTlsSettings.ReadNodeName(settings);
-        RemotingListener = hasBroker ? ClusterTlsSettings.ReadRemotingListener(settings, ClusterTls, Listeners) : null;
+        ClusterTlsName = ClusterPortSettings.ReadNodeName(settings);
         _fileSettings = given.File.Settings;
         AllowOpenListeners = settings.Flag(NodeKeys.AllowOpenListeners, @default: true);
         IsStrict = settings.Flag(NodeKeys.StrictSecurity, @default: false);
         Tier = KafkaSettings.ReadTier(given);
         Audit = AuditSettings.Read(settings);
         Kafka = KafkaSettings.Complete(given, NodeId, Audit);
+        IsClusterLoginOptional = ClusterPortSettings.ReadIsLoginOptional(settings) && HasClusterLogin && !ClusterTls;
+        RemotingListener = hasBroker ? ClusterPortSettings.ReadRemotingListener(settings, HasClusterLogin, Listeners) : null;
         Akka = given.Akka;
         given.Warnings.AddRange(AkkaKeys.Check(Akka));
         UsesPortableSockets = settings.Flag(NodeKeys.PortableSockets, @default: false);
@@ -126,8 +127,20 @@ public sealed record NodeConfiguration
     /// <summary>The modules' ports that are switched on, by <see cref="ServicePort.Key"/>.</summary>
     public IReadOnlyDictionary<string, ServiceAddress> Addresses { get; init; }
 
-    /// <summary>Whether nodes talk to each other over TLS.</summary>
+    /// <summary>Whether nodes use mutual TLS with each other, whatever their listeners have.</summary>
     public bool ClusterTls { get; }
+
+    /// <summary>Whether any listener needs a login, or an authorizer is set.</summary>
+    public bool IsSecured => NodeAuthorizer.IsEnabled(Kafka) || Listeners.Any(RequiresLogin);
+
+    /// <summary>Whether the Akka and quorum ports have a <see cref="ClusterLogin"/>.</summary>
+    internal bool HasClusterLogin => ClusterTls || IsSecured || NodeListener.FindProtectedController(Kafka) is not null;
+
+    /// <inheritdoc cref="NodeKeys.ClusterLogin"/>
+    internal bool IsClusterLoginOptional { get; }
+
+    /// <summary>Whether <see cref="Join"/> names another node.</summary>
+    internal bool HasSeeds => Join.Any(seed => seed != ClusterListen);
 
     /// <inheritdoc cref="NodeKeys.ClusterTlsName"/>
     internal string? ClusterTlsName { get; }
@@ -286,6 +299,13 @@ public sealed record NodeConfiguration
         }
 
         return WithNodeId(nodeId) with { Part = NodePart.Child, Heap = null, Addresses = addresses };
+    }
+
+    private bool RequiresLogin(Listener listener)
+    {
+        const string ClientAuth = "ssl.client.auth";
+        var clientAuth = Kafka.FindSet(ListenerSettings.NameOf(listener.Name, ClientAuth)) ?? Kafka.FindSet(ClientAuth);
+        return listener.HasSasl || (listener.HasTls && clientAuth == "required");
     }
 
     /// <summary>

@@ -63,6 +63,9 @@ public static class NodeKeys
     public const string StrictSecurity = Security.SecurityGaps.StrictSetting;
     public const string ClusterTls = "milena.cluster-tls";
 
+    /// <summary>Whether a secured node also talks to nodes that do not log in, while a cluster changes.</summary>
+    public const string ClusterLogin = "milena.cluster-login";
+
     /// <summary>The DNS name that a certificate needs to count as a node's.</summary>
     public const string ClusterTlsName = "milena.cluster-tls-name";
 
@@ -88,7 +91,7 @@ public static class NodeKeys
         PortableSockets,
         MaxInFlightBytes, MaxInFlightBytesPerConnection, MaxInFlightRequests, GatherMs, CachedBytes, DiskReserve,
         AcceptableLoss,
-        ClusterTlsName, RemotingListener,
+        ClusterLogin, ClusterTlsName, RemotingListener,
         TierUrl, .. TierSettings.Keys,
         LogLevel, LogFormat, Loggers, AllowOpenListeners, ClusterTls, HttpAuthentication, HttpTls, HttpAllowedHosts,
         AuditTopic, AuditEvents, StrictSecurity,

@@ -58,6 +58,9 @@ internal static partial class NodeLog
     [LoggerMessage(Level = LogLevel.Warning, Message = "TLS between nodes: {Text}")]
     public static partial void ClusterTls(ILogger log, string text);
 
+    [LoggerMessage(Level = LogLevel.Warning, Message = "The login between this node and {Peer} has failed: {Reason}")]
+    public static partial void ClusterLoginFailed(ILogger log, string peer, string reason);
+
     [LoggerMessage(
         Level = LogLevel.Warning,
         Message = "Clients will refuse the listener {Listener}: its certificate ({Subject}) has expired on {End:yyyy-MM-dd HH:mm} UTC")]

@@ -12,8 +12,18 @@ internal static class NodeAddress
 {
     public const string SystemName = "milena";
 
-    /// <summary>Kafka's number for the SSL protocol, which brokers register for their cluster listener.</summary>
+    // Kafka's numbers of the protocols that brokers register for their cluster listener.
+    private const short PlaintextProtocol = 0;
     private const short SslProtocol = 1;
+    private const short SaslProtocol = 2;
+
+    /// <summary>The protocol that a node registers. Only that of <c>milena.cluster-tls</c> changes its address.</summary>
+    public static short ProtocolOf(NodeConfiguration configuration) => configuration switch
+    {
+        { ClusterTls: true } => SslProtocol,
+        { HasClusterLogin: true } => SaslProtocol,
+        _ => PlaintextProtocol,
+    };
 
     /// <summary>The address of a node that the configuration names.</summary>
     public static Address Of(HostPort address, NodeConfiguration configuration) =>
@@ -34,8 +44,8 @@ internal static class NodeAddress
         return new Address(protocol, SystemName, host, port);
     }
 
-    public static bool UsesTls(BrokerRegistration broker) =>
-        broker.EndPoint(BrokerEndPoint.ClusterListener) is { SecurityProtocol: SslProtocol };
+    public static bool NeedsLogin(BrokerRegistration broker) =>
+        broker.EndPoint(BrokerEndPoint.ClusterListener) is { SecurityProtocol: not PlaintextProtocol };
 
     /// <summary>Returns a broker's Akka address; null if the broker registered no cluster listener.</summary>
     public static Address? Of(BrokerRegistration broker)

@@ -94,7 +94,7 @@ public sealed class RecoverCommand(IReadOnlyList<NodeModule> modules) : ICommand
 
         RequireCurrentExport(plan, self);
         RequireOneHistory(plan);
-        RequireTlsSettings(plan, options.Node);
+        RequireLoginSettings(plan, options.Node);
         await RequireLostNodesStoppedAsync(plan, options.Node);
         await terminal.Output.WriteLineAsync(string.Join(Environment.NewLine, RecoveryText.Describe(plan)));
         if (!options.IsConfirmed)
@@ -193,23 +193,23 @@ public sealed class RecoverCommand(IReadOnlyList<NodeModule> modules) : ICommand
         }
     }
 
-    /// <summary>A probe in clear text would take the running nodes of a cluster with TLS for dead.</summary>
-    private static void RequireTlsSettings(RecoveryPlan plan, NodeConfiguration node)
+    /// <summary>A probe without a login would take the running nodes of a secured cluster for dead.</summary>
+    private static void RequireLoginSettings(RecoveryPlan plan, NodeConfiguration node)
     {
-        var usesTls = plan.SourceImage.Brokers.Values.Any(NodeAddress.UsesTls);
-        if (usesTls && !node.ClusterTls)
+        var needsLogin = plan.SourceImage.Brokers.Values.Any(NodeAddress.NeedsLogin);
+        if (needsLogin && !node.HasClusterLogin)
         {
             throw new CommandException(
-                "The nodes of this cluster use TLS. Name the node's settings with --config, so that the command can "
-                    + "check that the lost nodes are stopped.");
+                "The nodes of this cluster log in to each other. Name the node's settings with --config, so that the "
+                    + "command can check that the lost nodes are stopped.");
         }
     }
 
     private static async Task RequireLostNodesStoppedAsync(RecoveryPlan plan, NodeConfiguration node)
     {
-        var tls = ClusterTls.Of(node, TimeProvider.System, NullLogger.Instance);
+        var login = ClusterLogin.Of(node, TimeProvider.System, NullLogger.Instance);
         await using var transport = TcpQuorumTransport.Bind(
-            new IPEndPoint(IPAddress.Loopback, 0), TimeProvider.System, tls is null ? null : tls.SecureAsync);
+            new IPEndPoint(IPAddress.Loopback, 0), TimeProvider.System, login is null ? null : login.SecureQuorumAsync);
         var found = await Task.WhenAll(plan.LostVoters.Concat(plan.LostObservers).Select(FindRunningAsync));
         if (found.OfType<Voter>().FirstOrDefault() is { } running)
         {

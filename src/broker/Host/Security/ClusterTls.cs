@@ -3,122 +3,95 @@ using System.Security.Authentication;
 using System.Security.Cryptography.X509Certificates;
 using Microsoft.Extensions.Logging;
 using Milena.Host.Configuration;
-using Milena.Metadata.Image;
-using Milena.Settings;
+using Milena.Network;
 using Milena.Wire;
 
 namespace Milena.Host;
 
 /// <summary>
-/// Mutual TLS between the nodes of a cluster, for the metadata quorum and for Akka. Each handshake uses the
+/// TLS between the nodes of a cluster, for the metadata quorum and for Akka. Each handshake uses the
 /// certificates that the files have at that time.
 /// </summary>
 internal sealed class ClusterTls
 {
-    private readonly NodeCertificateRule _rule;
+    private readonly TlsOptions _quorumOptions;
     private readonly TlsOptions _akkaOptions;
     private readonly ILogger _log;
 
-    private ClusterTls(CertificateStores stores, NodeCertificateRule rule, ILogger log)
+    private ClusterTls(CertificateStores stores, NodeCertificateRule? rule, bool isExplicit, ILogger log)
     {
         Stores = stores;
-        _rule = rule;
+        Rule = rule;
         _log = log;
 
+        // A listener's certificate is for its advertised address, which need not be that of the ports between nodes.
+        // The rule or the password tells whether the peer is a node.
+        var anyHost = stores.Options with { CheckHostName = false };
+        _quorumOptions = isExplicit ? stores.Options : anyHost;
+
         // On the Akka port, nodes of 0.4.0 and earlier speak only TLS 1.2, with the system's cipher suites.
-        // A node's Akka address need not be in its certificate.
-        _akkaOptions = stores.Options with
-        {
-            Protocols = stores.Options.Protocols | SslProtocols.Tls12,
-            CipherSuites = [],
-            CheckHostName = false,
-        };
+        var lenient = anyHost with { Protocols = anyHost.Protocols | SslProtocols.Tls12, CipherSuites = [] };
+        _akkaOptions = isExplicit ? lenient : anyHost;
     }
 
     public CertificateStores Stores { get; }
 
-    /// <returns>Null where nodes talk to each other in clear text.</returns>
-    /// <exception cref="StartupException">The certificates are missing, or cannot be used.</exception>
-    public static ClusterTls? Of(NodeConfiguration configuration, TimeProvider time, ILogger log)
+    /// <summary>Null if only the accepting node shows a certificate, and a password is the proof.</summary>
+    public NodeCertificateRule? Rule { get; }
+
+    /// <summary>Whether a node's certificate must be for the host of its quorum port.</summary>
+    public bool ChecksQuorumHost => _quorumOptions.CheckHostName;
+
+    /// <summary>Creates the TLS of nodes whose certificates are their proof.</summary>
+    /// <exception cref="FormatException">The certificates are missing, or cannot be used.</exception>
+    public static ClusterTls CreateMutual(
+        NodeConfiguration configuration, NodeListener listener, TimeProvider time, ILogger log)
     {
-        if (!configuration.ClusterTls)
+        var server = LoadCertificates(listener, time, log);
+        if (server.Certificates.Trusted is null)
         {
-            return null;
+            throw new FormatException("ssl.truststore.location must name the certificates that the nodes' come from.");
         }
 
-        var listener = BrokerSecurity.FindInterBrokerListener(configuration)?.Name;
-        try
+        var own = server.Certificates.Identity!.TargetCertificate;
+        var rule = new NodeCertificateRule(configuration, server.PrincipalOf);
+        if (rule.FindMissingName(own) is { } problem)
         {
-            var options = TlsOptions.From(name => FindTlsSetting(configuration.Kafka, listener, name));
-            var stores = new CertificateStores(options, time, change => NodeLog.ClusterTls(log, change));
-            if (stores.Current is not { Identity: { } identity, Trusted: not null })
-            {
-                throw new FormatException(
-                    "ssl.keystore.location must name this node's key and certificate, "
-                        + "and ssl.truststore.location the certificates that the others' come from.");
-            }
-
-            var rule = new NodeCertificateRule(configuration.ClusterTlsName);
-            if (rule.FindMissingName(identity.TargetCertificate) is { } problem)
-            {
-                throw new FormatException($"{problem}. milena secure renew issues certificates that have it.");
-            }
-
-            return new ClusterTls(stores, rule, log);
+            throw new FormatException($"{problem}. milena secure renew issues certificates that have it.");
         }
-        catch (FormatException e)
+
+        // With milena.cluster-tls, a sole node runs with such a certificate, and raises an alert.
+        if (!configuration.ClusterTls && rule.FindDefect(own, host: null) is { } defect)
         {
-            throw new StartupException(
-                $"{NodeKeys.ClusterTls} is true, and the nodes cannot talk to each other: {e.Message}");
+            throw new FormatException($"{defect}.");
         }
+
+        return new ClusterTls(server.Stores, rule, isExplicit: configuration.ClusterTls, log);
     }
 
-    /// <summary>Wraps a quorum connection in TLS. Serves as a <see cref="Metadata.Quorum.StreamFactory"/>.</summary>
-    public async ValueTask<Stream> SecureAsync(Stream plain, bool isServer, string host, CancellationToken cancellation)
-    {
-        if (isServer)
-        {
-            return await AcceptAsync(plain, "a peer of the quorum", Stores.Options, cancellation);
-        }
-
-        return await ConnectAsync(plain, host, Stores.Options, cancellation);
-    }
-
-    /// <exception cref="IOException">The handshake has failed.</exception>
-    public Task<Stream> ConnectToAkkaAsync(Stream plain, string host, CancellationToken cancellation) =>
-        ConnectAsync(plain, host, _akkaOptions, cancellation);
+    /// <summary>Creates the TLS of nodes that go on to show a password.</summary>
+    /// <exception cref="FormatException">The certificates are missing, or cannot be used.</exception>
+    public static ClusterTls CreateOneWay(NodeListener listener, TimeProvider time, ILogger log) =>
+        new(LoadCertificates(listener, time, log).Stores, rule: null, isExplicit: false, log);
 
     /// <param name="peer">The peer's name in the log.</param>
     /// <exception cref="IOException">The handshake has failed.</exception>
-    public Task<Stream> AcceptForAkkaAsync(Stream plain, string peer, CancellationToken cancellation) =>
-        AcceptAsync(plain, peer, _akkaOptions, cancellation);
-
-    /// <summary>The most specific value wins: the nodes' own, the inter-broker listener's, the broker's.</summary>
-    private static string? FindTlsSetting(StaticSettings kafka, string? listener, string name)
+    public Task<Stream> AcceptAsync(Stream plain, string peer, ClusterPort port, CancellationToken cancellation)
     {
-        if (kafka.FindSet(ListenerSettings.NameOf(BrokerEndPoint.ClusterListener, name)) is { } ofNodes)
-        {
-            return ofNodes;
-        }
+        var options = OptionsOf(port);
+        return RunHandshakeAsync(plain, peer, FindRejection, Authenticate, cancellation);
 
-        if (listener is not null && kafka.FindSet(ListenerSettings.NameOf(listener, name)) is { } ofListener)
-        {
-            return ofListener;
-        }
-
-        return kafka.FindSet(name);
-    }
-
-    private Task<Stream> AcceptAsync(Stream plain, string peer, TlsOptions options, CancellationToken cancellation)
-    {
-        return RunHandshakeAsync(plain, peer, expectedHost: null, Authenticate, cancellation);
+        string? FindRejection(
+            LoadedCertificates own, X509Certificate2? shown, X509Chain? chain, SslPolicyErrors errors) =>
+            Rule is null ? null : own.FindPeerProblem(shown, chain, errors, host: null);
 
         Task Authenticate(SslStream tls, LoadedCertificates certificates) => tls.AuthenticateAsServerAsync(
             new SslServerAuthenticationOptions
             {
                 ServerCertificateContext = certificates.Identity,
                 EnabledSslProtocols = options.Protocols,
-                ClientCertificateRequired = true,
+                CipherSuitesPolicy = ClientTls.SuitesOf(options),
+                ClientCertificateRequired = Rule is not null,
                 AllowTlsResume = false,
                 AllowRenegotiation = false,
                 CertificateChainPolicy = PeerCertificate.PolicyFor(certificates.Trusted),
@@ -126,15 +99,21 @@ internal sealed class ClusterTls
             cancellation);
     }
 
-    private Task<Stream> ConnectAsync(Stream plain, string host, TlsOptions options, CancellationToken cancellation)
+    /// <exception cref="IOException">The handshake has failed.</exception>
+    public Task<Stream> ConnectAsync(Stream plain, string host, ClusterPort port, CancellationToken cancellation)
     {
-        return RunHandshakeAsync(plain, host, options.CheckHostName ? host : null, Authenticate, cancellation);
+        var options = OptionsOf(port);
+        return RunHandshakeAsync(plain, host, FindRejection, Authenticate, cancellation);
+
+        string? FindRejection(
+            LoadedCertificates own, X509Certificate2? shown, X509Chain? chain, SslPolicyErrors errors) =>
+            own.FindPeerProblem(shown, chain, errors, options.CheckHostName ? host : null);
 
         Task Authenticate(SslStream tls, LoadedCertificates certificates) => tls.AuthenticateAsClientAsync(
             new SslClientAuthenticationOptions
             {
                 TargetHost = host,
-                ClientCertificateContext = certificates.Identity,
+                ClientCertificateContext = Rule is null ? null : certificates.Identity,
                 EnabledSslProtocols = options.Protocols,
                 CipherSuitesPolicy = ClientTls.SuitesOf(options),
                 AllowTlsResume = false,
@@ -144,10 +123,22 @@ internal sealed class ClusterTls
             cancellation);
     }
 
+    private static ServerTls LoadCertificates(NodeListener listener, TimeProvider time, ILogger log)
+    {
+        var mapping = listener.FindTlsSetting("ssl.principal.mapping.rules") is { Length: > 0 } rules
+            ? new PrincipalMapping(rules)
+            : PrincipalMapping.Default;
+        var options = TlsOptions.From(listener.FindTlsSetting);
+        return new ServerTls(
+            options, ClientCertificates.None, mapping, time, change => NodeLog.ClusterTls(log, change));
+    }
+
+    private TlsOptions OptionsOf(ClusterPort port) => port == ClusterPort.Akka ? _akkaOptions : _quorumOptions;
+
     private async Task<Stream> RunHandshakeAsync(
         Stream plain,
         string peer,
-        string? expectedHost,
+        Func<LoadedCertificates, X509Certificate2?, X509Chain?, SslPolicyErrors, string?> findRejection,
         Func<SslStream, LoadedCertificates, Task> authenticate,
         CancellationToken cancellation)
     {
@@ -156,8 +147,8 @@ internal sealed class ClusterTls
         var tls = new SslStream(plain, leaveInnerStreamOpen: false, (_, certificate, chain, errors) =>
         {
             var presented = certificate as X509Certificate2;
-            rejection = certificates.FindPeerProblem(presented, chain, errors, expectedHost)
-                ?? _rule.FindMissingName(presented!);
+            rejection = findRejection(certificates, presented, chain, errors)
+                ?? Rule?.FindRejection(presented!, certificates.Identity!.TargetCertificate);
             return rejection is null;
         });
         try

@@ -236,7 +236,7 @@ internal sealed class LoginMechanisms(
     }
 
     /// <returns>Names and passwords.</returns>
-    private static IEnumerable<KeyValuePair<string, string>> ParseJaasUsers(string? jaas) =>
+    public static IEnumerable<KeyValuePair<string, string>> ParseJaasUsers(string? jaas) =>
         SaslOptions.OptionsOf(jaas ?? "")
             .Where(option => option.Key.StartsWith(UserPrefix, StringComparison.Ordinal))
             .Select(option => KeyValuePair.Create(option.Key[UserPrefix.Length..], option.Value));

@@ -24,18 +24,6 @@ internal sealed class OpenAddresses(NodeConfiguration configuration, ILogger log
         CheckServicePorts(certificates);
     }
 
-    /// <summary>Whether other machines reach the Akka or quorum port of a broker without a certificate.</summary>
-    public static bool HasOpenClusterPorts(NodeConfiguration configuration)
-    {
-        if (configuration.ClusterTls)
-        {
-            return false;
-        }
-
-        return IsReachableRemotely(configuration.ClusterListen)
-            || (configuration.QuorumListen is { } quorum && IsReachableRemotely(quorum));
-    }
-
     /// <summary>Finds the HTTP services that nothing guards against DNS rebinding.</summary>
     public static List<string> FindServicesWithoutHostCheck(NodeConfiguration configuration)
     {
@@ -50,7 +38,13 @@ internal sealed class OpenAddresses(NodeConfiguration configuration, ILogger log
 
     private void CheckClusterAddresses()
     {
-        var hasPlainCluster = configuration is { Remote: null, ClusterTls: false };
+        if (configuration is { Remote: null, IsClusterLoginOptional: true })
+        {
+            NodeLog.OpenToEverybody(
+                log, "the Akka and quorum ports let in every node", $"remove {NodeKeys.ClusterLogin} when all nodes have it");
+        }
+
+        var hasPlainCluster = configuration is { Remote: null, HasClusterLogin: false };
         if (hasPlainCluster && IsReachableRemotely(configuration.ClusterListen))
         {
             WarnOrReject(

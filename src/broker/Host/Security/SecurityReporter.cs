@@ -4,7 +4,6 @@ using Milena.Metadata.Configs;
 using Milena.Metadata.Image;
 using Milena.Security;
 using Milena.Security.Rules;
-using Milena.Settings;
 
 namespace Milena.Host;
 
@@ -15,8 +14,7 @@ internal sealed class SecurityReporter(
 {
     private readonly ScheduleTopics _schedules = new();
 
-    // These two resolve host names, which a report must not wait for.
-    private readonly bool _hasOpenClusterPorts = OpenAddresses.HasOpenClusterPorts(configuration);
+    // This resolves host names, which a report must not wait for.
     private readonly List<string> _servicesWithoutHostCheck = OpenAddresses.FindServicesWithoutHostCheck(configuration);
 
     private string[] SuperUsers =>
@@ -42,8 +40,7 @@ internal sealed class SecurityReporter(
             ServicesWithoutHostCheck = _servicesWithoutHostCheck,
             LdapProblem = groups?.FindProblem(),
         };
-        var isSecured = NodeAuthorizer.IsEnabled(configuration.Kafka) || configuration.Listeners.Any(RequiresLogin);
-        if (!isSecured)
+        if (!configuration.IsSecured)
         {
             return gaps;
         }
@@ -52,7 +49,7 @@ internal sealed class SecurityReporter(
         {
             IsLenient = !configuration.IsStrict,
             OpenServices = StrictSecurity.FindOpenServices(configuration),
-            HasOpenClusterPorts = _hasOpenClusterPorts,
+            HasOpenClusterPorts = configuration.IsClusterLoginOptional,
             OpenDirectories = [.. DataDirectories.AllPathsOf(configuration).Where(PrivateDirectories.IsOpenToAll)],
             ExternalSuperUsers = AcceptsExternalNames() ? FindSuperUsersWithoutPassword() : [],
         };
@@ -65,14 +62,6 @@ internal sealed class SecurityReporter(
         Operation: Operation.Alter or Operation.All,
         Permission: RulePermission.Allow,
     };
-
-    private bool RequiresLogin(Listener listener)
-    {
-        const string ClientAuth = "ssl.client.auth";
-        var clientAuth = configuration.Kafka.FindSet(ListenerSettings.NameOf(listener.Name, ClientAuth))
-            ?? configuration.Kafka.FindSet(ClientAuth);
-        return listener.HasSasl || (listener.HasTls && clientAuth == "required");
-    }
 
     private List<string> FindSuperUsersWithoutPassword()
     {

@@ -23,7 +23,7 @@ internal sealed class GatewayService(ActorSystem system, KafkaPortsService ports
         _gateway = system.ActorOf(GatewayActor.Props(ports.Listeners!.Gateway), SessionSettings.GatewayName);
         if (ports.Listeners.HasRemotingListener)
         {
-            var transport = system.Settings.Setup.Get<NodeTlsSetup>().Value;
+            var transport = system.Settings.Setup.Get<NodeTransportSetup>().Value;
             var listeners = ports.Listeners;
             transport.Clients = new SecuredClients(
                 system, _gateway, listeners.Gateway, listeners.FindRemotingSettings, listeners.ConnectionQuota);

@@ -104,14 +104,14 @@ internal sealed class MetadataService : INodeService, IMetadataLogListener
     /// Binds the quorum's port. An explicitly configured port must be free. If the default port is in use, a standalone
     /// node falls back to any free port.
     /// </summary>
-    /// <param name="tls">Null for connections in clear text.</param>
+    /// <param name="login">Null for a port that is open to all.</param>
     /// <exception cref="StartupException">The port is taken.</exception>
     public static TcpQuorumTransport Bind(
-        NodeConfiguration configuration, ClusterTls? tls, TimeProvider time, ILogger logger)
+        NodeConfiguration configuration, ClusterLogin? login, TimeProvider time, ILogger logger)
     {
         var isDefaultAddress = configuration.ClusterListen is ("127.0.0.1", 4053);
         var clusterAddress = configuration.ClusterListen with { IsDefaultHost = isDefaultAddress };
-        StreamFactory? secure = tls is null ? null : tls.SecureAsync;
+        StreamFactory? secure = login is null ? null : login.SecureQuorumAsync;
         var defaultPort = clusterAddress.Port == 0 ? 0 : clusterAddress.Port + 1;
         var address = configuration.QuorumListen ?? clusterAddress with { Port = defaultPort };
         try

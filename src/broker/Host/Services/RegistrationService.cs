@@ -1,4 +1,5 @@
 using Akka.Cluster;
+using Milena.Host.Membership;
 using Milena.Metadata.Controller;
 using Milena.Metadata.Image;
 using Milena.Metadata.Releases;
@@ -20,9 +21,6 @@ internal sealed class RegistrationService(
     NodeTerminator terminator) : INodeService
 {
     public const string ServiceName = "registration";
-
-    private const short PlaintextProtocolId = 0;
-    private const short SslProtocolId = 1;
 
     public string Name => ServiceName;
 
@@ -74,7 +72,7 @@ internal sealed class RegistrationService(
             Name = BrokerEndPoint.ClusterListener,
             Host = selfAddress.Host!,
             Port = (ushort)selfAddress.Port!,
-            SecurityProtocol = configuration.ClusterTls ? SslProtocolId : PlaintextProtocolId,
+            SecurityProtocol = NodeAddress.ProtocolOf(configuration),
         };
         return new BrokerRegistrationRequest
         {

@@ -3,7 +3,7 @@ using Akka.Configuration;
 
 namespace Milena.Remoting;
 
-/// <summary>What the TLS transports of nodes and clients share.</summary>
+/// <summary>An Akka transport with TLS, in place of Akka's own.</summary>
 /// <remarks>
 /// Akka's own transport reads its certificate only once, and ends the actor system when an outgoing handshake fails.
 /// </remarks>

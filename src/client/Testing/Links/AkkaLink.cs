@@ -28,7 +28,8 @@ internal sealed class AkkaLink : Transport
     /// <summary>Called by Akka, by reflection.</summary>
     public AkkaLink(ActorSystem system, Config config)
     {
-        var innerName = config.GetBoolean("enable-ssl") ? NodeTlsTransport.ClassName : PlainTransport;
+        var isSecured = system.Settings.Setup.Get<NodeTransportSetup>().HasValue;
+        var innerName = isSecured ? NodeTransport.ClassName : PlainTransport;
         var inner = Type.GetType(innerName, throwOnError: true)!;
         _inner = (Transport)Activator.CreateInstance(inner, system, config)!;
         _link = Links[config.GetString(LinkKey)];

@@ -72,7 +72,7 @@ internal sealed class NodeReporter(
     {
         var trusted = trust.Trusted.Select(
             authority => new AuthorityFacts(authority.KeyId, authority.Subject, authority.End));
-        return new NodeTrustFacts(trust.Chain, [.. trusted], trust.IsSharedWithClients);
+        return new NodeTrustFacts(trust.Chain, [.. trusted]);
     }
 
     private static DamageFacts ToDamageFacts(ReplicaDamage damage)

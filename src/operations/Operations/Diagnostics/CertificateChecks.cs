@@ -88,28 +88,3 @@ internal sealed class UnusableCertificates : ICheck
         }
     }
 }
-
-/// <summary>Finds brokers that would take a client's certificate for a node's.</summary>
-internal sealed class SharedNodeTrust : ICheck
-{
-    public IEnumerable<Finding> Check(Facts facts)
-    {
-        var brokers = facts.Brokers.Where(broker => broker.Report?.Trust is { IsSharedWithClients: true }).ToList();
-        if (brokers.Count == 0)
-        {
-            return [];
-        }
-
-        return [new(
-            brokers.Exists(TakesClientCertificates) ? Danger.Warning : Danger.Notice,
-            "These brokers take every certificate from a CA that they trust for a node's, also a client's: "
-                + $"{Checks.Names(brokers.ConvertAll(broker => $"{broker.Id}"))}.",
-            "Run milena secure renew FOLDER, and give each node its new certificate. Then set "
-                + "milena.cluster-tls-name=node.milena.internal on each, and restart one at a time. "
-                + "With a CA of your own, see docs/operate/certificates.md.")];
-    }
-
-    private static bool TakesClientCertificates(BrokerFacts broker) => broker.Settings.Any(setting =>
-        setting.Key.EndsWith("ssl.client.auth", StringComparison.Ordinal)
-        && setting.Value is "required" or "requested");
-}

@@ -135,7 +135,6 @@ public static class Checks
         new SecuritySetup(),
         new UnownedWork(),
         new FileSystems(),
-        new SharedNodeTrust(),
         new UnfinishedAuthorityChange(),
         new UnfinishedPasswordChange(),
         new OpenFiles(),

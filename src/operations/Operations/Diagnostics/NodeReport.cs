@@ -60,7 +60,7 @@ public sealed record NodeReport
 
     public IReadOnlyList<CertificateFacts> Certificates { get; init; } = [];
 
-    /// <summary>Null without <c>milena.cluster-tls</c>, or if the node is too old to say.</summary>
+    /// <summary>Null unless nodes prove themselves by certificate, or if the node is too old to say.</summary>
     public NodeTrustFacts? Trust { get; init; }
 
     /// <summary>The step of <c>milena secure change-password</c> that the node has taken; null for none.</summary>

@@ -1,10 +1,8 @@
 namespace Milena.Operations.Diagnostics;
 
-/// <summary>Which certificates a node with <c>milena.cluster-tls</c> shows to other nodes, and accepts.</summary>
+/// <summary>Which certificates a node shows to other nodes, and accepts.</summary>
 /// <param name="Chain">The key ids of the node's certificate and its issuers; empty if it does not trust them.</param>
-/// <param name="IsSharedWithClients">Whether a client's certificate from a trusted CA would pass for a node's.</param>
-public sealed record NodeTrustFacts(
-    IReadOnlyList<string> Chain, IReadOnlyList<AuthorityFacts> Trusted, bool IsSharedWithClients)
+public sealed record NodeTrustFacts(IReadOnlyList<string> Chain, IReadOnlyList<AuthorityFacts> Trusted)
 {
     internal bool Trusts(string keyId) => Trusted.Any(authority => authority.KeyId == keyId);
 }

@@ -38,8 +38,8 @@ internal sealed class SecuritySetup : ICheck
                 Danger.Warning,
                 "Any machine that reaches the Akka or quorum port can act as a node, and read all records and the "
                     + "users' credentials, although the broker has logins or ACLs.",
-                "Set milena.cluster-tls=true on all nodes (docs/operate/security.md). "
-                    + "Until then, let only nodes reach those ports.");
+                "When all nodes run with milena.cluster-login=optional, remove that setting, "
+                    + "and restart one node after the other (docs/operate/certificates.md).");
         }
 
         if (gaps.ServicesWithoutHostCheck.Count > 0)

@@ -8,7 +8,7 @@ using Milena.Support.Nodes;
 
 namespace Milena.MultiNode.Tests.Access;
 
-/// <summary>Tests nodes that use mutual TLS and authenticate on each other's listeners.</summary>
+/// <summary>Tests nodes whose Akka and quorum ports take TLS and the login from Kafka's settings.</summary>
 [Trait("Set", "Full")]
 public sealed class ClusterTlsTests : IDisposable
 {
@@ -19,10 +19,15 @@ public sealed class ClusterTlsTests : IDisposable
     public void Dispose() => _certificates.Dispose();
 
     [Fact]
-    public async Task Nodes_bootstrap_and_replicate_over_TLS_and_reject_an_untrusted_node()
+    public async Task Nodes_bootstrap_and_replicate_over_TLS_and_reject_nodes_without_their_credentials()
     {
-        await using var cluster = await InProcessCluster.StartedAsync(3, SettingsWith(_certificates));
-        await using var client = MilenaClient.Connect(cluster.BootstrapServers, new ClientOptions
+        var settings = SettingsWith(_certificates);
+        using var logsOfMembers = new CapturedLogs();
+        await using var cluster = new InProcessCluster(1, 2, 3);
+        await Task.WhenAll(Enumerable.Range(1, 3).Select(id => cluster.StartAsync(id, logsOfMembers, more: settings)));
+        await cluster[1].WhenBrokersAreAsync(1, 2, 3);
+        var akkaAddress = $"akka.ssl.tcp://milena@127.0.0.1:{cluster.ClusterPortOf(1)}";
+        await using var client = MilenaClient.Connect(akkaAddress, new ClientOptions
         {
             Security = new()
             {
@@ -43,6 +48,42 @@ public sealed class ClusterTlsTests : IDisposable
 
         Assert.Contains("TLS between nodes", await logs.WhenLoggedAsync("not trusted here"), StringComparison.Ordinal);
         Assert.False(untrustedNodeStartup.IsCompleted);
+
+        var openNodeStartup = cluster.StartAsync(5);
+
+        await logsOfMembers.WhenLoggedAsync("127.0.0.1 has failed: it does not log in as a node");
+        Assert.False(openNodeStartup.IsCompleted);
+    }
+
+    [SkippableFact]
+    public async Task Nodes_with_open_ports_take_up_the_login_in_two_rounds_of_restarts()
+    {
+        Skip.IfNot(TestProfile.IsNightly, "It restarts three nodes twice.");
+        string[] required =
+        [
+            "--set", "controller.listener.names=CONTROLLER",
+            "--set", "listener.security.protocol.map=PLAINTEXT:PLAINTEXT,CONTROLLER:SASL_SSL",
+            "--set", "sasl.mechanism.controller.protocol=PLAIN",
+            "--set", $"listener.name.controller.plain.sasl.jaas.config={Login}",
+            "--set", $"ssl.keystore.location={_certificates.IssueFile("node.pem", "CN=node")}",
+            "--set", $"ssl.truststore.location={_certificates.Authority}",
+        ];
+        string[] optional = [.. required, "--set", "milena.cluster-login=optional"];
+        await using var cluster = await InProcessCluster.StartedAsync(3);
+        cluster.CreateTopic(askedAt: 1, "orders", replicationFactor: 3);
+        foreach (var settings in new[] { optional, required })
+        {
+            foreach (var id in new[] { 1, 2, 3 })
+            {
+                var other = (id % 3) + 1;
+                await using var load = new TopicUnderLoad(cluster, "orders", partitions: 1, askedAt: other);
+                await cluster.StopAsync(id);
+                await load.WhenMoreAreAcknowledgedAsync(10);
+                var node = await cluster.StartAsync(id, more: settings);
+                await node.WhenAsync(image => image.FindTopic("orders")!.Partitions[0].Isr.Length == 3);
+                Assert.Equal(0, await load.LostAsync(askedAt: other));
+            }
+        }
     }
 
     [Fact]
@@ -105,7 +146,7 @@ public sealed class ClusterTlsTests : IDisposable
 
     private static string[] SettingsWith(TestCertificates certificates) =>
     [
-        "--set", "milena.cluster-tls=true",
+        "--set", "milena.remoting-listener=PLAINTEXT",
         "--set", "listener.security.protocol.map=PLAINTEXT:SASL_SSL",
         "--set", $"ssl.keystore.location={certificates.IssueFile("node.pem", "CN=node")}",
         "--set", $"ssl.truststore.location={certificates.Authority}",

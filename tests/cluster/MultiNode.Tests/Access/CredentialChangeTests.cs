@@ -84,7 +84,7 @@ public sealed class CredentialChangeTests
     [InlineData("lacks the name other.example.com", "milena.cluster-tls-name=other.example.com")]
     [InlineData("it takes one DNS name", "milena.cluster-tls-name=*.example.com")]
     [InlineData("it takes the name of a listener", "milena.remoting-listener=OTHER")]
-    [InlineData("needs milena.cluster-tls=true", "milena.cluster-tls=false")]
+    [InlineData("it takes required or optional", "milena.cluster-login=never")]
     public async Task A_setting_that_cannot_work_fails_the_start(string reason, string setting)
     {
         using var files = await SecuredFiles.CreateAsync(nodes: 1);

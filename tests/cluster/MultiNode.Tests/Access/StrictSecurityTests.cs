@@ -71,15 +71,11 @@ public sealed class StrictSecurityTests : IDisposable
         Assert.Equal(isSecured, gaps.OpenServices.Count > 0);
     }
 
-    [Theory]
-    [InlineData("milena.cluster-listen=192.0.2.1:4053")]
-    [InlineData("milena.quorum-listen=192.0.2.1:4054")]
-    public void The_ports_between_secured_nodes_are_reported_without_TLS(string address)
+    [Fact]
+    public void The_ports_between_secured_nodes_are_reported_while_their_login_is_optional()
     {
-        Assert.True(FindGaps(Authorizer, Strict, Logins, address).HasOpenClusterPorts);
-        Assert.False(FindGaps(Authorizer, address, "milena.cluster-tls=true").HasOpenClusterPorts);
-        Assert.False(FindGaps(Authorizer).HasOpenClusterPorts);
-        Assert.False(FindGaps(address).HasOpenClusterPorts);
+        Assert.True(FindGaps(Authorizer, Logins, "milena.cluster-login=optional").HasOpenClusterPorts);
+        Assert.False(FindGaps(Authorizer, Logins).HasOpenClusterPorts);
     }
 
     [Theory]

@@ -363,6 +363,7 @@ public sealed class ClusterPluginTests : IAsyncLifetime
             $"super.users=User:{Installer};User:sam;User:ANONYMOUS;Service:connect",
             "milena.http.authentication=basic",
             $"sasl.jaas.config=org.apache.kafka.common.security.plain.PlainLoginModule required {users};",
+            "listener.name.cluster.sasl.jaas.config=PlainLoginModule required username=node password=secret;",
             $"milena.connect.hub.secret.key={key}",
             $"milena.connect.hub.installers={installers}",
             $"milena.connect.hub.feeds={feeds}",

@@ -51,15 +51,6 @@ public sealed class CertificateCheckTests
             words);
 
     [Fact]
-    public void A_cluster_that_takes_any_certificate_for_a_node_gets_the_command()
-    {
-        var facts = CreateFacts(new NodeReport { Trust = new([], [], IsSharedWithClients: true) });
-
-        AssertFinding(new SharedNodeTrust(), facts, "milena.cluster-tls-name=node.milena.internal");
-        AssertFinding(new SharedNodeTrust(), CreateTrustFacts("o:o"), words: null);
-    }
-
-    [Fact]
     public void A_CA_that_expires_is_reported_once_for_all_ports()
     {
         var certificate = new CertificateFacts("CLIENTS", Now.AddDays(3)) { Authority = "CN=Shop" };
@@ -141,7 +132,7 @@ public sealed class CertificateCheckTests
 
         return new NodeReport
         {
-            Trust = new(["own", issuer], [.. trusted.Select(id => Authorities[id])], IsSharedWithClients: false),
+            Trust = new(["own", issuer], [.. trusted.Select(id => Authorities[id])]),
         };
     }
 

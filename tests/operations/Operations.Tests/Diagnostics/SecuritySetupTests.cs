@@ -33,7 +33,7 @@ public sealed class SecuritySetupTests
 
         Assert.Collection(
             new SecuritySetup().Check(new Facts { Brokers = [CreateBroker(1, gaps)] }),
-            finding => Assert.Contains("milena.cluster-tls=true", finding.Remedy, StringComparison.Ordinal),
+            finding => Assert.Contains("milena.cluster-login", finding.Remedy, StringComparison.Ordinal),
             finding => Assert.Contains("(DNS rebinding): connectors.", finding.Problem, StringComparison.Ordinal));
     }
 

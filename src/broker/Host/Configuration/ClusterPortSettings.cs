@@ -1,9 +1,19 @@
 namespace Milena.Host.Configuration;
 
-/// <summary>Reads the settings that say who may connect to a node with <c>milena.cluster-tls</c>.</summary>
-internal static class ClusterTlsSettings
+/// <summary>Reads the settings that say who may connect to the Akka and quorum ports.</summary>
+internal static class ClusterPortSettings
 {
-    /// <returns>Null if every certificate from a trusted CA counts as a node's.</returns>
+    /// <exception cref="StartupException">The value is unknown.</exception>
+    public static bool ReadIsLoginOptional(IReadOnlyDictionary<string, string> settings) =>
+        settings.GetValueOrDefault(NodeKeys.ClusterLogin) switch
+        {
+            null or "" or "required" => false,
+            "optional" => true,
+            var other => throw new StartupException(
+                $"'{other}' is no value for {NodeKeys.ClusterLogin}: it takes required or optional."),
+        };
+
+    /// <returns>Null if a node's certificate needs no such name.</returns>
     /// <exception cref="StartupException">The value is no DNS name.</exception>
     public static string? ReadNodeName(IReadOnlyDictionary<string, string> settings)
     {
@@ -22,18 +32,19 @@ internal static class ClusterTlsSettings
     }
 
     /// <returns>Null if the node takes no clients over Akka remoting with TLS.</returns>
-    /// <exception cref="StartupException">The Akka port or the listener has no TLS.</exception>
+    /// <exception cref="StartupException">The Akka port needs no login, or the listener has no TLS.</exception>
     public static string? ReadRemotingListener(
-        IReadOnlyDictionary<string, string> settings, bool hasClusterTls, IReadOnlyList<Listener> listeners)
+        IReadOnlyDictionary<string, string> settings, bool hasClusterLogin, IReadOnlyList<Listener> listeners)
     {
         if (settings.GetValueOrDefault(NodeKeys.RemotingListener) is not { Length: > 0 } value)
         {
             return null;
         }
 
-        if (!hasClusterTls)
+        if (!hasClusterLogin)
         {
-            throw new StartupException($"{NodeKeys.RemotingListener} needs {NodeKeys.ClusterTls}=true.");
+            throw new StartupException(
+                $"{NodeKeys.RemotingListener} needs a listener with a login, or {NodeKeys.ClusterTls}=true.");
         }
 
         var name = value.ToUpperInvariant();

@@ -11,29 +11,37 @@ using Milena.Remoting.Server;
 
 namespace Milena.Host;
 
-/// <summary>Connects <see cref="NodeTlsTransport"/>, which Akka creates by reflection, with its node.</summary>
-internal sealed class NodeTlsSetup(ClusterTls tls) : Setup
+/// <summary>Connects <see cref="NodeTransport"/>, which Akka creates by reflection, with its node.</summary>
+internal sealed class NodeTransportSetup(ClusterLogin login) : Setup
 {
-    public ClusterTls Tls => tls;
+    public ClusterLogin Login => login;
 
     /// <summary>Null while the node takes no clients. The port opens long before the node can serve them.</summary>
     public SecuredClients? Clients { get; set; }
 }
 
-/// <summary>The Akka transport of a node with <c>milena.cluster-tls</c>.</summary>
+/// <summary>The Akka transport of a secured node.</summary>
 /// <remarks>
-/// Akka gets only connections whose peer has shown a node's certificate. A peer that begins with
+/// Akka gets only connections that <see cref="ClusterLogin"/> accepts. A peer that begins with
 /// <see cref="ClientGreeting"/> goes to <see cref="SecuredClients"/> instead.
 /// </remarks>
-internal sealed class NodeTlsTransport(ActorSystem system, Config config) : TlsTransport(system, config)
+internal sealed class NodeTransport(ActorSystem system, Config config) : StreamTransport(system, config)
 {
-    public const string ClassName = "Milena.Host.NodeTlsTransport, Milena.Host";
+    public const string ClassName = "Milena.Host.NodeTransport, Milena.Host";
 
-    private readonly NodeTlsSetup _node = system.Settings.Setup.Get<NodeTlsSetup>().Value;
+    private readonly NodeTransportSetup _node = system.Settings.Setup.Get<NodeTransportSetup>().Value;
     private readonly TimeSpan _handshakeTimeout = system.Settings.Config.GetTimeSpan("akka.remote.handshake-timeout");
     private Address? _localAddress;
 
+    /// <summary>
+    /// Part of a node's identity in the Akka cluster. Only <c>milena.cluster-tls</c> changes it, so that nodes with
+    /// open ports can take up a login one at a time.
+    /// </summary>
+    public override string SchemeIdentifier => Config.GetBoolean("enable-ssl") ? "ssl.tcp" : "tcp";
+
     protected override Address LocalAddress => _localAddress!;
+
+    protected override string ConnectionKind => "authenticated";
 
     public override async Task<(Address, TaskCompletionSource<IAssociationEventListener>)> Listen()
     {
@@ -46,7 +54,7 @@ internal sealed class NodeTlsTransport(ActorSystem system, Config config) : TlsT
     }
 
     protected override Task<Stream> PrepareOutgoingAsync(Stream plain, string host, CancellationToken cancellation) =>
-        _node.Tls.ConnectToAkkaAsync(plain, host, cancellation);
+        _node.Login.ConnectAsync((NetworkStream)plain, host, ClusterPort.Akka, cancellation);
 
     /// <summary>Takes the last IPv4 address, to which nodes of 0.4.0 and earlier connect.</summary>
     private static async Task<IPAddress> ResolveHostAsync(string host)
@@ -64,7 +72,7 @@ internal sealed class NodeTlsTransport(ActorSystem system, Config config) : TlsT
     private string? FindSetting(string name) => Config.GetString(name) is { Length: > 0 } value ? value : null;
 
     private Address CreateAddress(string host, int port) =>
-        NodeAddress.Of(host, port).WithProtocol(Scheme).WithSystem(System.Name);
+        NodeAddress.Of(host, port).WithProtocol(SchemeIdentifier).WithSystem(System.Name);
 
     private async Task ServeConnectionAsync(Socket socket, IAssociationEventListener akka)
     {
@@ -78,16 +86,16 @@ internal sealed class NodeTlsTransport(ActorSystem system, Config config) : TlsT
             var plain = new NetworkStream(socket, ownsSocket: true);
             using var deadline = CancellationTokenSource.CreateLinkedTokenSource(Stopping);
             deadline.CancelAfter(_handshakeTimeout);
-            var firstByte = new byte[1];
-            if (await socket.ReceiveAsync(firstByte, SocketFlags.Peek, deadline.Token) == 0)
+            var opening = await NodeGreeting.PeekAsync(plain, deadline.Token);
+            if (opening == Opening.None)
             {
                 // A probe that only checks whether this process lives.
                 return;
             }
 
-            if (firstByte[0] != ClientGreeting.Bytes.Span[0])
+            if (opening != Opening.Client)
             {
-                var secured = await _node.Tls.AcceptForAkkaAsync(plain, host, deadline.Token);
+                var secured = await _node.Login.AcceptAsync(plain, host, ClusterPort.Akka, deadline.Token);
                 var association = StartAssociation(secured, CreateAddress(host, peer.Port), isOutgoing: false);
                 akka.Notify(new InboundAssociation(association));
                 isOwnedByAkka = true;
