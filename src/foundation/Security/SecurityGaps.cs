@@ -7,7 +7,7 @@ public sealed record SecurityGaps
     /// <summary>The setting with which a node refuses what earlier versions have accepted.</summary>
     public const string StrictSetting = "milena.security.strict";
 
-    /// <summary>Whether other machines can act as nodes, although the broker has logins or ACLs.</summary>
+    /// <summary>Whether a secured broker still takes nodes that do not log in, as during an upgrade.</summary>
     public bool HasOpenClusterPorts { get; init; }
 
     /// <summary>

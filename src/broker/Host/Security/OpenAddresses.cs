@@ -25,21 +25,17 @@ internal sealed class OpenAddresses(NodeConfiguration configuration, ILogger log
         CheckServicePorts();
     }
 
-    /// <summary>Whether other machines reach the Akka or quorum port of a broker without a certificate.</summary>
-    public static bool HasOpenClusterPorts(NodeConfiguration configuration)
-    {
-        if (configuration.ClusterTls)
-        {
-            return false;
-        }
-
-        return IsReachableRemotely(configuration.ClusterListen)
-            || (configuration.QuorumListen is { } quorum && IsReachableRemotely(quorum));
     }
 
     private void CheckClusterAddresses()
     {
-        var hasPlainCluster = configuration is { Remote: null, ClusterTls: false };
+        if (configuration is { Remote: null, IsClusterLoginOptional: true })
+        {
+            NodeLog.OpenToEverybody(
+                log, "the Akka and quorum ports let in every node", $"remove {NodeKeys.ClusterLogin} when all nodes have it");
+        }
+
+        var hasPlainCluster = configuration is { Remote: null, HasClusterLogin: false };
         if (hasPlainCluster && IsReachableRemotely(configuration.ClusterListen))
         {
             WarnOrReject(

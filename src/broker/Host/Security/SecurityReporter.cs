@@ -4,7 +4,6 @@ using Milena.Metadata.Configs;
 using Milena.Metadata.Image;
 using Milena.Security;
 using Milena.Security.Rules;
-using Milena.Settings;
 
 namespace Milena.Host;
 
@@ -16,7 +15,6 @@ internal sealed class SecurityReporter(
     private readonly ScheduleTopics _schedules = new();
 
     // This resolves host names, which a report must not wait for.
-    private readonly bool _hasOpenClusterPorts = OpenAddresses.HasOpenClusterPorts(configuration);
 
     private string[] SuperUsers =>
         AccessPolicy.SuperUsersIn(configuration.Kafka.GetString(AccessPolicy.SuperUsersSetting));
@@ -43,7 +41,7 @@ internal sealed class SecurityReporter(
 
         return gaps with
         {
-            HasOpenClusterPorts = _hasOpenClusterPorts,
+            HasOpenClusterPorts = configuration.IsClusterLoginOptional,
             ExternalSuperUsers = AcceptsExternalNames() ? FindSuperUsersWithoutPassword() : [],
         };
     }
