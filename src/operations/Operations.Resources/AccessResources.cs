@@ -108,13 +108,22 @@ internal sealed class AccessResources(ResourceServers servers)
             {
                 NoteKeptForLogin(plan, $"The user {user.Name} is");
             }
-            else if (userInFile is null)
+            else if (userInFile is null && wanted.Rules is null)
             {
                 plan.Delete(
                     "user",
                     user.Name,
-                    "It can no longer authenticate.",
+                    "It can no longer authenticate, and loses its ACLs.",
                     stop => Admin.DeleteUserAsync(user.Name, stop));
+            }
+            else if (userInFile is null)
+            {
+                // The file decides which ACLs stay: the user may now authenticate by certificate or token.
+                plan.Delete(
+                    "user",
+                    user.Name,
+                    "It can no longer authenticate.",
+                    stop => Admin.DeletePasswordsAsync(user.Name, stop));
             }
 
             foreach (var mechanism in user.Mechanisms.Except(userInFile?.Mechanisms ?? user.Mechanisms))
@@ -133,9 +142,9 @@ internal sealed class AccessResources(ResourceServers servers)
         // Delete the ACLs that permit ACL changes last. This command may depend on one through a group or certificate.
         var rulesInFile = (wanted.Rules ?? []).Select(resource => resource.Rule).ToList();
         var obsoleteByPrincipal = _rules.Except(rulesInFile)
-            .OrderBy(IsAclAdministrationRule)
+            .OrderBy(UserDeletion.AllowsChangingAcls)
             .GroupBy(rule => rule.Principal)
-            .OrderBy(group => group.Any(IsAclAdministrationRule));
+            .OrderBy(group => group.Any(UserDeletion.AllowsChangingAcls));
         foreach (var rules in obsoleteByPrincipal)
         {
             if (plan.Options.Login is { } login
@@ -147,7 +156,7 @@ internal sealed class AccessResources(ResourceServers servers)
             }
 
             // Only the brokers know which principal a certificate, a token or a group stands for.
-            var loss = rules.Any(IsAclAdministrationRule)
+            var loss = rules.Any(UserDeletion.AllowsChangingAcls)
                 ? "It loses an ACL that lets it change ACLs. If this command runs as it, you may be locked out."
                 : "Its permissions change.";
             plan.Delete(
@@ -172,14 +181,6 @@ internal sealed class AccessResources(ResourceServers servers)
             plan.AddNote($"{what} not in the file, and not pruned: this command authenticates as that user.");
         }
     }
-
-    private static bool IsAclAdministrationRule(AclRule rule) =>
-        rule is
-        {
-            ResourceType: AclResourceType.Cluster,
-            Permission: AclPermission.Allow,
-            Operation: AclOperation.All or AclOperation.Alter,
-        };
 
     private static string FormatEntity(QuotaEntity entity)
     {

@@ -244,7 +244,6 @@ internal sealed class MetadataService : INodeService, IMetadataLogListener
             InitialFeatures = _node.Configuration.NewCluster.Features,
             InitialUser = _node.Configuration.NewCluster.User,
             ServiceTopics = GetServiceTopics(_node.Configuration),
-            EndsTokensWithUser = _node.Configuration.IsStrict,
             Logger = _logger,
             Settled = Controller.Settled,
         };

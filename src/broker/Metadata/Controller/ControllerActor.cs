@@ -298,7 +298,7 @@ public sealed class ControllerActor : ReceiveActor, IWithTimers
             UpdateFeaturesRequest update => UpdateFeaturesDecision.Decide(_latestImage, update, _context),
             UnregisterBrokerRequest unregister => UnregisterBrokerDecision.Decide(_latestImage, unregister, _context),
             AlterUserScramCredentialsRequest alter =>
-                AlterUserScramCredentialsDecision.Decide(_latestImage, alter, _context),
+                AlterUserScramCredentialsDecision.Decide(_latestImage, alter),
             SetScramKeysRequest set => AlterUserScramCredentialsDecision.SetKeys(_latestImage, set),
             CreateAclsRequest create => CreateAclsDecision.Decide(_latestImage, create, _context),
             DeleteAclsRequest delete => DeleteAclsDecision.Decide(_latestImage, delete),

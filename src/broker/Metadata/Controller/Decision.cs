@@ -63,9 +63,6 @@ public sealed record ControllerContext(StaticSettings Settings, Random Random, F
     /// </summary>
     public IReadOnlyCollection<string> ServiceTopics { get; init; } = [];
 
-    /// <summary>Whether a user's delegation tokens end with its last password. In Kafka, they outlive it.</summary>
-    public bool EndsTokensWithUser { get; init; }
-
     /// <summary>The clock by which delegation tokens expire, and by which the balancer waits.</summary>
     public TimeProvider Time { get; init; } = TimeProvider.System;
 

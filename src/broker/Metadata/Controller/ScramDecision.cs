@@ -15,23 +15,7 @@ public static class AlterUserScramCredentialsDecision
     /// <summary>Limited because a longer salt has no benefit, and the salt is sent on every login.</summary>
     private const int MaxSaltBytes = 256;
 
-    /// <summary>Also removes the delegation tokens of deleted users, if the context asks for that.</summary>
-    public static Decision Decide(
-        MetadataImage image, AlterUserScramCredentialsRequest request, ControllerContext context)
-    {
-        var decision = Decide(image, request);
-        if (!context.EndsTokensWithUser)
-        {
-            return decision;
-        }
-
-        var deletedUsers = decision.Records.OfType<RemoveUserScramCredentialRecord>()
-            .Where(removal => IsLastCredential(image, removal))
-            .Select(removal => Principal.User(removal.Name).ToString())
-            .ToHashSet();
-        return decision with { Records = [.. decision.Records, .. TokenDecisions.RemoveAllOf(image, deletedUsers)] };
-    }
-
+    /// <summary>A user's last password takes its delegation tokens with it. In Kafka, they outlive it.</summary>
     public static Decision Decide(MetadataImage image, AlterUserScramCredentialsRequest request)
     {
         var records = new List<IMessage>();
@@ -70,7 +54,11 @@ public static class AlterUserScramCredentialsDecision
             }
         }
 
-        return new Decision(records, response);
+        var deletedUsers = records.OfType<RemoveUserScramCredentialRecord>()
+            .Where(removal => IsLastCredential(image, removal))
+            .Select(removal => Principal.User(removal.Name).ToString())
+            .ToHashSet();
+        return new Decision([.. records, .. TokenDecisions.RemoveAllOf(image, deletedUsers)], response);
     }
 
     /// <summary>Stores the keys that a mirror has read from its source.</summary>

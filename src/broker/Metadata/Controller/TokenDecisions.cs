@@ -95,10 +95,10 @@ public static class TokenDecisions
             .Select(token => new RemoveDelegationTokenRecord { TokenId = token.Id })
     ];
 
-    /// <summary>Removes the tokens that these principals own, and those whose secrets they got for others.</summary>
+    /// <summary>Removes the tokens whose secrets these principals know as owner, requester or renewer.</summary>
     internal static IEnumerable<IMessage> RemoveAllOf(MetadataImage image, IReadOnlySet<string> principals) =>
         image.Access.Tokens.Values
-            .Where(token => principals.Contains(token.Owner) || principals.Contains(token.Requester))
+            .Where(token => principals.Any(token.BelongsTo))
             .Select(token => new RemoveDelegationTokenRecord { TokenId = token.Id });
 
     private static (IMessage[] Records, ErrorCode Error, long ExpiryMs) ChangeExpiry(

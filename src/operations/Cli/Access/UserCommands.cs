@@ -62,12 +62,10 @@ internal static class UserCommands
             }
 
             session.Confirm(
-                yes, string.Join(' ', [.. warnings, $"The user {user} will no longer be able to authenticate."]));
+                yes, string.Join(' ', [.. warnings, $"The user {user} will lose its passwords and its ACLs."]));
             await session.Admin.DeleteUserAsync(user).ConfigureAwait(false);
-            session.Output.WriteResult(
-                $"Deleted the user {user}. Its open connections last until they end, or have to reauthenticate (connections.max.reauth.ms).",
-                ("user", user));
-        }, "Its ACLs and quotas stay.") { name, yes };
+            session.Output.WriteResult($"Deleted the user {user} and its ACLs.", ("user", user));
+        }, "Its ACLs, delegation tokens and connections end with it. Its quotas stay.") { name, yes };
     }
 
     private static Option<string?> CreateMechanismOption()

@@ -2,7 +2,6 @@ using Milena.Client;
 using Milena.Model;
 using Milena.Security.Rules;
 using QuotaKeys = Milena.Security.Quotas.QuotaKeys;
-using SecurityGaps = Milena.Security.SecurityGaps;
 
 namespace Milena.Operations.Access;
 
@@ -210,58 +209,6 @@ public static class AccessAdministration
             }
         }
 
-        /// <summary>
-        /// Returns the warnings to show before deleting a user; null if the user does not exist.
-        /// </summary>
-        public async Task<IReadOnlyList<string>?> WarnOfDeletingAsync(
-            string user, CancellationToken cancellation = default)
-        {
-            var users = await admin.DescribeScramUsersAsync(cancellation).ConfigureAwait(false);
-            if (!users.ContainsKey(user))
-            {
-                return null;
-            }
-
-            var policies = await admin.ListPoliciesAsync(cancellation).ConfigureAwait(false);
-            var warnings = new List<string>();
-            if (policies.Any(policy => policy.Policy.SuperUsers.Contains($"User:{user}")))
-            {
-                warnings.Add($"{user} is one of super.users, which may do everything.");
-            }
-
-            if (users.Count == 1)
-            {
-                warnings.Add(
-                    "It is the last user with a password: a cluster without any makes that of milena.add-scram again, "
-                        + "where its nodes have this setting.");
-            }
-
-            var tokens = await CountLiveTokensAsync(admin, $"User:{user}", cancellation).ConfigureAwait(false);
-            if (tokens > 0)
-            {
-                warnings.Add(
-                    $"{user} owns or has requested {tokens} delegation token{(tokens == 1 ? "" : "s")}. "
-                        + $"Deleting a user ends its tokens only on a cluster with {SecurityGaps.StrictSetting}=true. "
-                        + "On other clusters, they keep their permissions until they expire. To end them, give the "
-                        + "user a new password, and restart one node at a time to close its connections. Run "
-                        + "'milena delegation-token list' and 'milena delegation-token expire TOKEN' as that user. "
-                        + "Then delete the user.");
-            }
-
-            return warnings;
-        }
-
-        /// <summary>Deletes all passwords of a user. Its rules and quotas stay.</summary>
-        public async Task DeleteUserAsync(string user, CancellationToken cancellation = default)
-        {
-            foreach (var credential in (await admin.DescribeScramUsersAsync(cancellation).ConfigureAwait(false))
-                .GetValueOrDefault(user)
-                ?? [])
-            {
-                await admin.DeleteScramPasswordAsync(user, credential.Mechanism, cancellation).ConfigureAwait(false);
-            }
-        }
-
         /// <param name="entity">Limits the list to entities that have these parts; null for all.</param>
         public async Task<IReadOnlyList<Quota>> ListQuotasAsync(
             QuotaEntity? entity = null, CancellationToken cancellation = default) =>
@@ -271,26 +218,6 @@ public static class AccessAdministration
                 .OrderBy(quota => $"{quota.Entity}", StringComparer.Ordinal)
                 .ThenBy(quota => quota.Name, StringComparer.Ordinal)
         ];
-    }
-
-    /// <summary>Counts the unexpired delegation tokens that a principal owns or has requested.</summary>
-    /// <returns>Only the tokens that this client may see; 0 if the cluster refuses to list tokens.</returns>
-    private static async Task<int> CountLiveTokensAsync(
-        AdminClient admin, string principal, CancellationToken cancellation)
-    {
-        try
-        {
-            // Brokers also list the tokens that the principal may only renew, and expired ones until they are removed.
-            var tokens = await admin.DescribeDelegationTokensAsync([principal], cancellation).ConfigureAwait(false);
-            var now = TimeProvider.System.GetUtcNow();
-            return tokens.Where(token => token.Owner == principal || token.Requester == principal)
-                .Count(token => token.Expires > now);
-        }
-        catch (ClientException e) when (!e.IsRetriable)
-        {
-            // Tokens are turned off, or this client may not manage them. Milena and Kafka use different codes for that.
-            return 0;
-        }
     }
 
     private static AccessPolicy ParsePolicy(IReadOnlyDictionary<string, ConfigEntry> settings) => new(

@@ -1,4 +1,6 @@
+using Milena.Client;
 using Milena.Commands;
+using Milena.Support;
 
 namespace Milena.Operations.Tests.Cli;
 
@@ -28,6 +30,11 @@ public sealed class AclPruningTests(RuledCluster cluster) : IClassFixture<RuledC
             StringComparison.Ordinal);
         Assert.Contains(
             "The ACLs of User:ci are not in the file, and not pruned", run.Errors, StringComparison.Ordinal);
+
+        // A file without a section of ACLs prunes those of a deleted user.
+        await PruneAsync("admin", "users: {ci: {password: {file: password}}}");
+        await cluster.Broker.WaitForMetadataAsync(Wait.Token());
+        Assert.Empty(await cluster.Broker.Client.Admin.DescribeAclsAsync(new AclFilter(Principal: "User:zed")));
 
         // If the file lists ACLs for the current user, that user's other ACLs are pruned after all.
         run = await PruneAsync("ci", "rules: [{user: ci, allow: all, cluster: true}]");

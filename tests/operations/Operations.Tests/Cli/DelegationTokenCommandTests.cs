@@ -35,10 +35,19 @@ public sealed class DelegationTokenCommandTests(TokenCluster cluster) : IClassFi
     public void Dispose() => File.Delete(_configFile);
 
     [Fact]
-    public async Task Deleting_a_user_warns_of_its_live_tokens_and_the_advice_ends_them()
+    public async Task Deleting_a_user_warns_of_its_live_tokens_and_leaves_nothing_to_a_namesake()
     {
         await AddUsersAsync("alice", "bob");
-        var token = await CreateTokenAsync("alice");
+        var admin = cluster.Broker.Client.Admin;
+        AclRule ofBob = new(AclResourceType.Topic, "orders", "User:bob", AclOperation.Read);
+        AclRule[] ofAlice =
+        [
+            ofBob with { Principal = "User:alice" },
+            new(AclResourceType.Group, "a", "User:alice", AclOperation.All, AclPermission.Deny, AclPattern.Prefixed),
+            new(AclResourceType.Cluster, "kafka-cluster", "User:alice", AclOperation.Alter, Host: "10.0.0.7"),
+        ];
+        (await admin.CreateAclsAsync([ofBob, .. ofAlice])).ThrowIfFailed();
+        await CreateTokenAsync("alice");
         await CreateTokenAsync("alice", lifetime: TimeSpan.FromMilliseconds(1));
         await CreateTokenAsync("bob", renewer: "User:alice");
 
@@ -46,14 +55,12 @@ public sealed class DelegationTokenCommandTests(TokenCluster cluster) : IClassFi
         var deleted = await RunAsync("admin", "user", "delete", "alice", "--yes");
 
         Assert.Equal((ExitCodes.Usage, ExitCodes.Success), (unconfirmed.ExitCode, deleted.ExitCode));
-        Assert.StartsWith("milena: alice owns or has requested 1 delegation token. ", deleted.Errors);
-        Assert.Contains("only on a cluster with milena.security.strict=true", deleted.Errors);
+        Assert.StartsWith("milena: alice owns, has requested or may renew 2 delegation tokens. ", deleted.Errors);
         Assert.StartsWith(deleted.Errors.TrimEnd(), unconfirmed.Errors);
 
-        await AddUsersAsync("alice");
-        Assert.Contains(token.Id, (await RunAsync("alice", "delegation-token", "list")).Succeeded());
-        (await RunAsync("alice", "delegation-token", "expire", "--yes", "--", token.Id)).Succeeded();
-        (await RunAsync("admin", "user", "delete", "alice", "--yes")).Succeeded();
+        Assert.Empty(await admin.DescribeAclsAsync(new(Principal: "User:alice")));
+        Assert.Equal([ofBob], await admin.DescribeAclsAsync(new(Principal: "User:bob")));
+        Assert.DoesNotContain("User:alice", (await RunAsync("admin", "delegation-token", "list")).Succeeded());
     }
 
     [Fact]
@@ -72,7 +79,7 @@ public sealed class DelegationTokenCommandTests(TokenCluster cluster) : IClassFi
 
         var run = await RunAsync("admin", "user", "delete", "admin");
 
-        Assert.Contains("admin owns or has requested 1 delegation token. ", run.Errors);
+        Assert.Contains("admin owns, has requested or may renew 1 delegation token. ", run.Errors);
     }
 
     [Fact]
@@ -87,6 +94,26 @@ public sealed class DelegationTokenCommandTests(TokenCluster cluster) : IClassFi
 
         Assert.Equal([], await anonymous.WarnOfDeletingAsync("carol"));
         (await RunAsync("operator", "user", "delete", "carol", "--yes")).Succeeded();
+    }
+
+    /// <remarks>This client may not read whether a resource without ACLs is open.</remarks>
+    [Fact]
+    public async Task A_resource_that_could_become_open_keeps_a_denial_of_its_last_user()
+    {
+        await AddUsersAsync("frank", "clerk");
+        var admin = cluster.Broker.Client.Admin;
+        AclRule own = new(AclResourceType.Topic, "wages", "User:frank", AclOperation.Read);
+        AclRule shared = own with { ResourceName = "news" };
+        AclRule alters = new(AclResourceType.Cluster, "kafka-cluster", "User:clerk", AclOperation.Alter);
+        (await admin.CreateAclsAsync([own, shared, shared with { Principal = "User:clerk" }, alters])).ThrowIfFailed();
+        await cluster.Broker.WaitForMetadataAsync(Wait.Token());
+
+        var run = await RunAsync("clerk", "user", "delete", "frank", "--yes");
+
+        Assert.Contains("Only frank has ACLs for the topic 'wages'. ", run.Errors);
+        Assert.Equal(
+            [own with { Operation = AclOperation.All, Permission = AclPermission.Deny }],
+            await admin.DescribeAclsAsync(new(Principal: "User:frank")));
     }
 
     [Theory]

@@ -69,13 +69,13 @@ public sealed class DelegationTokenTests
     }
 
     [Theory]
-    [InlineData("alice", true, 0)]
-    [InlineData("admin", true, 0)]
-    [InlineData("bob", true, 1)]
-    [InlineData("alice", false, 1)]
-    public void A_token_ends_with_the_last_password_of_its_owner_or_requester(string user, bool isStrict, int left)
+    [InlineData("alice", 0)]
+    [InlineData("admin", 0)]
+    [InlineData("bob", 0)]
+    [InlineData("carol", 1)]
+    public void A_token_ends_with_the_last_password_of_its_owner_requester_or_renewer(string user, int left)
     {
-        var context = CreateContextAt(0) with { EndsTokensWithUser = isStrict };
+        var context = CreateContextAt(0);
         _image = _image.Apply(
             [.. ScramHashes.All.Select(hash => AccessRecords.Of(user, hash, ScramCredential.Of(hash, "secret")))]);
         ApplyDecision<CreateDelegationTokenResponse>(TokenDecisions.Create(_image, Request, context));
@@ -87,7 +87,7 @@ public sealed class DelegationTokenTests
 
         void DeletePassword(ScramHash hash) => ApplyDecision<AlterUserScramCredentialsResponse>(
             AlterUserScramCredentialsDecision.Decide(
-                _image, new() { Deletions = [new() { Name = user, Mechanism = (sbyte)hash }] }, context));
+                _image, new() { Deletions = [new() { Name = user, Mechanism = (sbyte)hash }] }));
     }
 
     private static ControllerContext CreateContextAt(long nowMs) =>

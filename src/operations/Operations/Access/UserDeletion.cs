@@ -1,0 +1,146 @@
+using Milena.Client;
+using Milena.Model;
+using Milena.Security.Rules;
+
+namespace Milena.Operations.Access;
+
+/// <summary>Removes a user with its ACLs, so that a new user of that name inherits no permission.</summary>
+public static class UserDeletion
+{
+    extension(AdminClient admin)
+    {
+        /// <summary>Returns the warnings to show before deleting a user; null if the user does not exist.</summary>
+        public async Task<IReadOnlyList<string>?> WarnOfDeletingAsync(
+            string user, CancellationToken cancellation = default)
+        {
+            var users = await admin.DescribeScramUsersAsync(cancellation).ConfigureAwait(false);
+            if (!users.ContainsKey(user))
+            {
+                return null;
+            }
+
+            var policies = await admin.ListPoliciesAsync(cancellation).ConfigureAwait(false);
+            var warnings = new List<string>();
+            if (policies.Any(policy => policy.Policy.SuperUsers.Contains($"User:{user}")))
+            {
+                warnings.Add($"{user} is one of super.users, which may do everything.");
+            }
+
+            if (users.Count == 1)
+            {
+                warnings.Add(
+                    "It is the last user with a password: a cluster without any makes that of milena.add-scram again, "
+                        + "where its nodes have this setting.");
+            }
+
+            var tokens = await CountLiveTokensAsync(admin, $"User:{user}", cancellation).ConfigureAwait(false);
+            if (tokens > 0)
+            {
+                warnings.Add(
+                    $"{user} owns, has requested or may renew {tokens} delegation token{(tokens == 1 ? "" : "s")}. "
+                        + "A Milena cluster ends them with the user.");
+            }
+
+            var (_, denials) = await PlanRulesAsync(admin, user, cancellation).ConfigureAwait(false);
+            if (denials.Count > 0)
+            {
+                warnings.Add(
+                    $"Only {user} has ACLs for {string.Join(", ", denials.Select(RuleText.ResourceOf))}. "
+                        + $"Each keeps one that denies {user}, because {AccessPolicy.AllowWithoutRuleSetting} "
+                        + "may open it to everybody.");
+            }
+
+            return warnings;
+        }
+
+        /// <summary>Deletes the passwords and the ACLs of a user. Its quotas stay.</summary>
+        /// <remarks>
+        /// Permissions go before the passwords, so that an interrupted call can be repeated. Denials go last, and so
+        /// does the permission for this call, which may be the user's own.
+        /// </remarks>
+        public async Task DeleteUserAsync(string user, CancellationToken cancellation = default)
+        {
+            var (obsolete, denials) = await PlanRulesAsync(admin, user, cancellation).ConfigureAwait(false);
+            if (denials.Count > 0)
+            {
+                (await admin.CreateAclsAsync(denials, cancellation).ConfigureAwait(false)).ThrowIfFailed();
+            }
+
+            var rulesByIsLast = obsolete.ToLookup(
+                rule => rule.Permission == AclPermission.Deny || AllowsChangingAcls(rule));
+            await DeleteRulesAsync(admin, rulesByIsLast[false], cancellation).ConfigureAwait(false);
+            await admin.DeletePasswordsAsync(user, cancellation).ConfigureAwait(false);
+            await DeleteRulesAsync(admin, rulesByIsLast[true], cancellation).ConfigureAwait(false);
+        }
+
+        /// <summary>Deletes the passwords of a user. Its ACLs stay.</summary>
+        public async Task DeletePasswordsAsync(string user, CancellationToken cancellation = default)
+        {
+            var users = await admin.DescribeScramUsersAsync(cancellation).ConfigureAwait(false);
+            foreach (var credential in users.GetValueOrDefault(user) ?? [])
+            {
+                await admin.DeleteScramPasswordAsync(user, credential.Mechanism, cancellation).ConfigureAwait(false);
+            }
+        }
+    }
+
+    /// <summary>Whether the rule lets its principal change ACLs and passwords.</summary>
+    public static bool AllowsChangingAcls(AclRule rule) =>
+        rule is
+        {
+            ResourceType: AclResourceType.Cluster,
+            Permission: AclPermission.Allow,
+            Operation: AclOperation.All or AclOperation.Alter,
+        };
+
+    /// <returns>
+    /// The rules to delete, and the denials that keep a resource closed where one without any rule is open.
+    /// </returns>
+    private static async Task<(List<AclRule> Obsolete, List<AclRule> Denials)> PlanRulesAsync(
+        AdminClient admin, string user, CancellationToken cancellation)
+    {
+        var principal = $"User:{user}";
+        var rules = await admin.FindRulesAsync([new()], cancellation).ConfigureAwait(false) ?? [];
+        var rulesByIsOwn = rules.ToLookup(rule => rule.Principal == principal && principal != AccessRule.Everyone);
+        var policies = await admin.ListPoliciesAsync(cancellation).ConfigureAwait(false);
+        var isClosedWithoutRule = policies.Count > 0 && !policies.Any(policy => policy.Policy.AllowWithoutRule);
+        if (isClosedWithoutRule)
+        {
+            return ([.. rulesByIsOwn[true]], []);
+        }
+
+        var denials = rulesByIsOwn[true].Select(DenyResource).Except(rulesByIsOwn[false].Select(DenyResource)).ToList();
+        return ([.. rulesByIsOwn[true].Except(denials)], denials);
+
+        AclRule DenyResource(AclRule rule) =>
+            new(rule.ResourceType, rule.ResourceName, principal, AclOperation.All, AclPermission.Deny, rule.Pattern);
+    }
+
+    private static async Task DeleteRulesAsync(
+        AdminClient admin, IEnumerable<AclRule> rules, CancellationToken cancellation)
+    {
+        foreach (var rule in rules.OrderBy(AllowsChangingAcls))
+        {
+            await admin.DeleteRuleAsync(rule, cancellation).ConfigureAwait(false);
+        }
+    }
+
+    /// <summary>Counts the unexpired delegation tokens that a principal owns, has requested or may renew.</summary>
+    /// <returns>Only the tokens that this client may see; 0 if the cluster refuses to list tokens.</returns>
+    private static async Task<int> CountLiveTokensAsync(
+        AdminClient admin, string principal, CancellationToken cancellation)
+    {
+        try
+        {
+            // Brokers list expired tokens until they are removed.
+            var tokens = await admin.DescribeDelegationTokensAsync([principal], cancellation).ConfigureAwait(false);
+            var now = TimeProvider.System.GetUtcNow();
+            return tokens.Count(token => token.Expires > now);
+        }
+        catch (ClientException e) when (!e.IsRetriable)
+        {
+            // Tokens are turned off, or this client may not manage them. Milena and Kafka use different codes for that.
+            return 0;
+        }
+    }
+}
