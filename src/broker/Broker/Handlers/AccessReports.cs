@@ -23,7 +23,8 @@ internal static class AccessReports
         var user = names.Select(GroupsReport.UserOf).OfType<string>().FirstOrDefault();
         if (user is not null && broker.UserGroups is { } directory)
         {
-            yield return (GroupsReport.NameFor(user), new GroupsReport(directory.Of(user)).ToString());
+            var report = new GroupsReport(directory.Of(user)) { IsOutdated = directory.IsOutdated };
+            yield return (GroupsReport.NameFor(user), report.ToString());
         }
 
         var queries = names.Distinct().Select(DecisionQuery.FromName).OfType<DecisionQuery>();

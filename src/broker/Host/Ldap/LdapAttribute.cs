@@ -7,8 +7,13 @@ namespace Milena.Host.Ldap;
 /// <param name="Pattern">
 /// Extracts the name from a distinguished name, as its first capture group. Null if the whole value is the name.
 /// </param>
-internal sealed partial record LdapAttribute(string Type, Regex? Pattern)
+internal sealed record LdapAttribute(string Type, Regex? Pattern)
 {
+    /// <summary>How the directory compares the names. Only <c>memberUid</c> heeds case (RFC 2307).</summary>
+    public StringComparer NameComparer => Type.Equals("memberUid", StringComparison.OrdinalIgnoreCase)
+        ? StringComparer.Ordinal
+        : StringComparer.OrdinalIgnoreCase;
+
     /// <summary>Extracts the names from attribute values, skipping values that do not match the pattern.</summary>
     public IEnumerable<string> ExtractNames(IEnumerable<string> values)
     {
@@ -17,10 +22,7 @@ internal sealed partial record LdapAttribute(string Type, Regex? Pattern)
             return values;
         }
 
-        return values
-            .Select(value => Pattern.Match(value))
-            .Where(match => match.Success)
-            .Select(match => Unescape(match.Groups[1].Value));
+        return values.Select(value => ExtractName(Pattern, value)).OfType<string>();
     }
 
     /// <summary>
@@ -32,24 +34,16 @@ internal sealed partial record LdapAttribute(string Type, Regex? Pattern)
         return $"({Type}={string.Concat(escapedBytes)})";
     }
 
-    /// <summary>
-    /// Decodes the escapes of a distinguished name, such as <c>\,</c> and <c>\2C</c> (RFC 4514), so that the result can
-    /// be compared with a login name.
-    /// </summary>
-    private static string Unescape(string text) => Escape().Replace(text, DecodeEscape);
-
-    private static string DecodeEscape(Match escape)
+    /// <returns>Null if the value does not match the pattern.</returns>
+    private static string? ExtractName(Regex pattern, string value)
     {
-        var letter = escape.Groups["letter"];
-        if (letter.Success)
+        // A pattern may expect the spelling that the directory has stored, such as a space after each comma.
+        var match = pattern.Match(LdapNames.NormalizeDistinguishedName(value) ?? value);
+        if (!match.Success)
         {
-            return letter.Value;
+            match = pattern.Match(value);
         }
 
-        var hexDigits = escape.Value.Replace(@"\", "", StringComparison.Ordinal);
-        return Encoding.UTF8.GetString(Convert.FromHexString(hexDigits));
+        return match.Success ? LdapNames.Unescape(match.Groups[1].Value) : null;
     }
-
-    [GeneratedRegex(@"(?:\\[0-9A-Fa-f]{2})+|\\(?<letter>.)")]
-    private static partial Regex Escape();
 }

@@ -16,6 +16,12 @@ internal sealed partial class LdapGroups(LdapSettings settings, TimeProvider tim
 
     private static readonly TimeSpan RetryInterval = TimeSpan.FromSeconds(5);
 
+    /// <summary>
+    /// How long old groups decide whom their deny rules apply to. After that, those rules apply to all users, because
+    /// a node that is cut off from the directory does not see new members.
+    /// </summary>
+    private static readonly TimeSpan MaxDenialAge = TimeSpan.FromDays(1);
+
     private readonly TaskCompletionSource _firstAttempt = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private CancellationTokenSource? _stopping;
     private Task _refreshLoop = Task.CompletedTask;
@@ -25,7 +31,7 @@ internal sealed partial class LdapGroups(LdapSettings settings, TimeProvider tim
     /// <summary>The cached groups of each user, and the state of their refresh.</summary>
     /// <param name="ByUser">Null while the groups are not known.</param>
     /// <param name="FailingSince">The timestamp of the first failure since the groups were read; null for none.</param>
-    private sealed record Reading(Dictionary<string, string[]>? ByUser, long? FailingSince)
+    private sealed record Reading(LdapMemberships? ByUser, long? FailingSince)
     {
         /// <summary>Why the last attempt has failed; null if it has not.</summary>
         public string? Failure { get; init; }
@@ -33,15 +39,9 @@ internal sealed partial class LdapGroups(LdapSettings settings, TimeProvider tim
 
     public string Name => "ldap-groups";
 
-    public IReadOnlyList<string>? Of(string user)
-    {
-        if (FindValidGroups() is not { } groupsByUser)
-        {
-            return null;
-        }
+    public bool IsOutdated => HasFailedFor(_lastReading, settings.RetryTimeout);
 
-        return groupsByUser.GetValueOrDefault(user) ?? [];
-    }
+    public IReadOnlyList<string>? Of(string user) => FindValidGroups()?.GetGroups(user);
 
     /// <inheritdoc cref="Security.SecurityGaps.LdapProblem"/>
     public string? FindProblem() =>
@@ -77,8 +77,10 @@ internal sealed partial class LdapGroups(LdapSettings settings, TimeProvider tim
         {
             var entries = await LdapSession.RunAsync(
                 settings, session => session.Search(settings.Groups ?? settings.Users), cancellation);
-            var byUser = IndexGroupsByUser(entries);
-            if (byUser.Count == 0)
+            var byUser = settings.Groups is { } search
+                ? LdapMemberships.FromGroups(entries, search)
+                : LdapMemberships.FromUsers(entries, settings.Users);
+            if (byUser.UserCount == 0)
             {
                 // Treat an empty result as a failure: LDAP also returns nothing if the node has lost its read
                 // permission. Accepting the result would disable every ACL that denies a group.
@@ -88,7 +90,7 @@ internal sealed partial class LdapGroups(LdapSettings settings, TimeProvider tim
             }
 
             _lastReading = new Reading(byUser, FailingSince: null);
-            LogStateChange(state: "", () => AreRead(log, byUser.Count));
+            LogStateChange(state: "", () => AreRead(log, byUser.UserCount));
             return true;
         }
         catch (IOException e)
@@ -98,27 +100,16 @@ internal sealed partial class LdapGroups(LdapSettings settings, TimeProvider tim
         }
     }
 
-    private Dictionary<string, string[]> IndexGroupsByUser(List<LdapEntry> entries)
-    {
-        var areUserEntries = settings.Groups is null;
-        var memberships =
-            from entry in entries
-            from name in entry.Names
-            from link in entry.Links
-            select areUserEntries ? (User: name, Group: link) : (User: link, Group: name);
-        return memberships
-            .Distinct()
-            .GroupBy(membership => membership.User, membership => membership.Group)
-            .ToDictionary(groups => groups.Key, groups => groups.ToArray());
-    }
-
     /// <returns>Null if the groups are unknown, or if refreshing them has failed for too long.</returns>
-    private Dictionary<string, string[]>? FindValidGroups()
+    private LdapMemberships? FindValidGroups()
     {
         var reading = _lastReading;
-        var hasExpired = reading.FailingSince is { } since && time.GetElapsedTime(since) >= settings.RetryTimeout;
+        var hasExpired = HasFailedFor(reading, MaxDenialAge) && HasFailedFor(reading, settings.RetryTimeout);
         return hasExpired ? null : reading.ByUser;
     }
+
+    private bool HasFailedFor(Reading reading, TimeSpan duration) =>
+        reading.FailingSince is { } since && time.GetElapsedTime(since) >= duration;
 
     private async Task RunRefreshLoopAsync(CancellationToken stopping)
     {
@@ -147,9 +138,17 @@ internal sealed partial class LdapGroups(LdapSettings settings, TimeProvider tim
         LogStateChange(effect + reason, () => AreNotRead(log, reason, effect));
     }
 
-    private string DescribeEffectOfFailure() => FindValidGroups() is null
-        ? "No group of it gives a permission, and ACLs that deny a group hold for all users"
-        : "The groups from before count until ldap.retry.timeout.ms is over";
+    private string DescribeEffectOfFailure()
+    {
+        if (FindValidGroups() is null)
+        {
+            return "No group of it gives a permission, and ACLs that deny a group hold for all users";
+        }
+
+        return IsOutdated
+            ? "No group of it gives a permission, and ACLs that deny a group hold for its last known members"
+            : "The groups from before count until ldap.retry.timeout.ms is over";
+    }
 
     /// <summary>Writes a log entry only if the state differs from the one that was logged last.</summary>
     private void LogStateChange(string state, Action write)

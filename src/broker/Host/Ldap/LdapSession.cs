@@ -5,7 +5,7 @@ using Milena.Host.Configuration;
 namespace Milena.Host.Ldap;
 
 /// <summary>A user or group that a search has found.</summary>
-/// <param name="Links">The members of a group, or the groups of a user.</param>
+/// <param name="Links">The members of a group, or the groups of a user, as the directory has them.</param>
 internal sealed record LdapEntry(string DistinguishedName, IReadOnlyList<string> Names, IReadOnlyList<string> Links);
 
 /// <summary>
@@ -108,9 +108,10 @@ internal sealed class LdapSession
             }
 
             entries.AddRange(response.Entries.Cast<SearchResultEntry>()
-                .Select(
-                    entry => new LdapEntry(
-                        entry.DistinguishedName, ReadNames(entry, search.Name), ReadNames(entry, search.Links))));
+                .Select(entry => new LdapEntry(
+                    entry.DistinguishedName,
+                    [.. search.Name.ExtractNames(ReadValues(entry, search.Name))],
+                    ReadValues(entry, search.Links))));
             page.Cookie = response.Controls.OfType<PageResultResponseControl>().FirstOrDefault()?.Cookie ?? [];
         }
         while (page.Cookie.Length > 0);
@@ -164,7 +165,7 @@ internal sealed class LdapSession
         }
     }
 
-    private static List<string> ReadNames(SearchResultEntry entry, LdapAttribute attribute)
+    private static List<string> ReadValues(SearchResultEntry entry, LdapAttribute attribute)
     {
         // Active Directory truncates an attribute after 1,500 values, and then adds ";range=" to its name.
         if (entry.Attributes.AttributeNames.Cast<string>()
@@ -174,6 +175,6 @@ internal sealed class LdapSession
         }
 
         var values = entry.Attributes[attribute.Type]?.GetValues(typeof(string)) ?? [];
-        return [.. attribute.ExtractNames(values.Cast<string>())];
+        return [.. values.Cast<string>()];
     }
 }

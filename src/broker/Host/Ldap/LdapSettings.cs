@@ -51,7 +51,7 @@ internal sealed record LdapSettings(
 
     public TimeSpan RefreshInterval { get; init; }
 
-    /// <summary>How long the cached groups stay valid while refreshes keep failing.</summary>
+    /// <summary>How long the cached groups grant permissions while refreshes keep failing.</summary>
     public TimeSpan RetryTimeout { get; init; }
 
     /// <returns>Null if no LDAP server is configured.</returns>

@@ -10,15 +10,27 @@ public sealed record AccessPolicy(IReadOnlyList<string> SuperUsers, bool AllowWi
     public const string AllowWithoutRuleSetting = "allow.everyone.if.no.acl.found";
     public const string AuditTopicSetting = "milena.audit.topic";
 
+    /// <summary>Marks a super user whose account is in a directory or at an identity provider.</summary>
+    private const string ExternalType = "External";
+
     /// <summary>The user directory for group lookups; null if groups come only from tokens.</summary>
     public IUserGroups? Directory { get; init; }
 
     /// <summary>Null if wildcards and prefixes cover the services' topics like all others.</summary>
     public ProtectedTopics? Protected { get; init; }
 
-    /// <summary>Parses <c>super.users</c>. The separator is a semicolon, because names may contain commas.</summary>
-    public static string[] SuperUsersIn(string setting) =>
-        setting.Split(';', StringSplitOptions.TrimEntries | StringSplitOptions.RemoveEmptyEntries);
+    /// <summary>Parses <c>super.users</c>. <c>External:alice</c> stands for the principal <c>User:alice</c>.</summary>
+    public static string[] SuperUsersIn(string setting) => Array.ConvertAll(
+        SplitSuperUsers(setting),
+        entry => Principal.Parse(entry) is { Type: ExternalType } user ? Principal.User(user.Name).ToString() : entry);
+
+    /// <summary>The names in <c>super.users</c> that no account of a directory or identity provider may have.</summary>
+    public static IEnumerable<string> ReservedNamesIn(string setting)
+    {
+        var namesByType = SplitSuperUsers(setting).Select(Principal.Parse)
+            .ToLookup(user => user.Type, user => user.Name);
+        return namesByType[Principal.UserType].Except(namesByType[ExternalType]);
+    }
 
     /// <summary>Whether this rule by itself allows or denies the operation.</summary>
     public bool Applies(AccessRule rule, Requester client, Operation operation, Resource resource) =>
@@ -29,6 +41,10 @@ public sealed record AccessPolicy(IReadOnlyList<string> SuperUsers, bool AllowWi
     /// <param name="rules">Returns the current rules: the same object until they change.</param>
     public IAuthorizer AuthorizerOf(Func<IEnumerable<KeyValuePair<Guid, AccessRule>>> rules) =>
         new DeadLetterAuthorizer(CreateResourceAuthorizer(rules));
+
+    /// <remarks>The separator is a semicolon, because names may contain commas.</remarks>
+    private static string[] SplitSuperUsers(string setting) =>
+        setting.Split(';', StringSplitOptions.TrimEntries | StringSplitOptions.RemoveEmptyEntries);
 
     /// <summary>Decides for one resource by itself, without the source of a dead-letter topic.</summary>
     private ServiceAuthorizer CreateResourceAuthorizer(Func<IEnumerable<KeyValuePair<Guid, AccessRule>>> rules)

@@ -15,6 +15,10 @@ internal sealed class CompiledRules
 {
     private readonly Dictionary<Principal, NamedRules?[]> _byPrincipal;
     private readonly Dictionary<string, NamedRules?[]> _byGroup;
+
+    /// <summary>Ignores case, as a directory does: it may spell one group in several ways.</summary>
+    private readonly Dictionary<string, NamedRules?[]> _denyRulesByGroup;
+
     private readonly NamedRules?[] _groupDenyRules;
     private readonly IUserGroups? _directory;
     private readonly NamedRules?[] _wildcardUserRules;
@@ -34,10 +38,12 @@ internal sealed class CompiledRules
                 group => group.Key, group => IndexByResourceType(group.Select(entry => entry.Rule)), Principal.ByName);
         _byGroup = _byPrincipal.Where(pair => pair.Key.Type == Principal.GroupType)
             .ToDictionary(pair => pair.Key.Name, pair => pair.Value);
-        _groupDenyRules = IndexByResourceType(
-            parsed.Where(
-                entry => entry is { Principal.Type: Principal.GroupType, Rule.Permission: RulePermission.Deny })
-                .Select(entry => entry.Rule));
+        var groupDenials = parsed.FindAll(
+            entry => entry is { Principal.Type: Principal.GroupType, Rule.Permission: RulePermission.Deny });
+        _denyRulesByGroup = groupDenials
+            .GroupBy(entry => entry.Principal.Name, entry => entry.Rule, StringComparer.OrdinalIgnoreCase)
+            .ToDictionary(group => group.Key, IndexByResourceType, StringComparer.OrdinalIgnoreCase);
+        _groupDenyRules = IndexByResourceType(groupDenials.Select(entry => entry.Rule));
         _directory = directory;
         _wildcardUserRules = _byPrincipal.GetValueOrDefault(Principal.Parse(AccessRule.Everyone))
             ?? new NamedRules?[ResourceTypeCount];
@@ -56,10 +62,15 @@ internal sealed class CompiledRules
 
         if (_byGroup.Count > 0 && principal.Type == Principal.UserType)
         {
-            CollectGroupPermissions(principal.Groups, host, resource, ref permissions);
+            CollectGroupPermissions(_byGroup, principal.Groups, host, resource, ref permissions);
+            var isCurrent = _directory is not { IsOutdated: true };
             if (FindDirectoryGroups(principal) is { } directoryGroups)
             {
-                CollectGroupPermissions(directoryGroups, host, resource, ref permissions);
+                CollectGroupPermissions(_denyRulesByGroup, directoryGroups, host, resource, ref permissions);
+                if (isCurrent)
+                {
+                    CollectGroupPermissions(_byGroup, directoryGroups, host, resource, ref permissions);
+                }
             }
             else
             {
@@ -91,18 +102,22 @@ internal sealed class CompiledRules
     private IReadOnlyList<string>? FindDirectoryGroups(Principal principal) =>
         _directory is null ? Array.Empty<string>() : _directory.Of(principal.Name);
 
-    private void CollectGroupPermissions(
-        IReadOnlyList<string> groups, string host, Resource resource, ref Permissions permissions)
+    private static void CollectGroupPermissions(
+        Dictionary<string, NamedRules?[]> byGroup,
+        IReadOnlyList<string> groups,
+        string host,
+        Resource resource,
+        ref Permissions permissions)
     {
         if (groups.Count > 0)
         {
-            _byGroup.GetValueOrDefault(AccessRule.Any)?[(int)resource.Type]?.Collect(
+            byGroup.GetValueOrDefault(AccessRule.Any)?[(int)resource.Type]?.Collect(
                 resource.Name, host, ref permissions);
         }
 
         for (var i = 0; i < groups.Count; i++)
         {
-            _byGroup.GetValueOrDefault(groups[i])?[(int)resource.Type]?.Collect(resource.Name, host, ref permissions);
+            byGroup.GetValueOrDefault(groups[i])?[(int)resource.Type]?.Collect(resource.Name, host, ref permissions);
         }
     }
 

@@ -70,7 +70,9 @@ public sealed class RuleAuthorizer(
             return true;
         }
 
-        return directory?.Of(principal.Name) is { } directoryGroups && HasSuperGroup(directoryGroups);
+        return directory is { IsOutdated: false }
+            && directory.Of(principal.Name) is { } directoryGroups
+            && HasSuperGroup(directoryGroups);
     }
 
     private bool HasSuperGroup(IReadOnlyList<string> groups)

@@ -31,7 +31,7 @@ public sealed class AccessExplainer
     /// <summary>
     /// Whether the broker has a user directory configured, but cannot read the user's groups from it.
     /// </summary>
-    private bool IsDirectoryUnreachable => _policy.Directory is GroupsReport { Groups: null };
+    private bool IsDirectoryUnreachable => _policy.Directory is GroupsReport { Groups: null } or { IsOutdated: true };
 
     /// <summary>The user's groups as principals.</summary>
     private IEnumerable<string> Memberships =>
@@ -379,8 +379,9 @@ public sealed class AccessExplainer
     {
         if (IsDirectoryUnreachable)
         {
+            var denied = _policy.Directory is GroupsReport { Groups: null } ? "all users" : "its last known members";
             yield return "The broker cannot read its directory; its log says why. Until it can, no group of the directory gives a permission, "
-                + "and ACLs that deny a group hold for all users.";
+                + $"and ACLs that deny a group hold for {denied}.";
         }
 
         if (Memberships.Any())

@@ -3,9 +3,8 @@ namespace Milena.Operations.Diagnostics;
 /// <summary>Finds brokers that decide on access with old LDAP groups, or with none.</summary>
 internal sealed class UnreadableLdapGroups : ICheck
 {
-    private const string Remedy = "Bring the directory back, or correct the ldap.* settings. Until then, deny the "
-        + "users that have left a group by their names. If no ACL needs its groups, set "
-        + "ldap.group.authorization.enable=false.";
+    private const string Remedy = "Bring the directory back, or correct the ldap.* settings. If no ACL needs its "
+        + "groups, set ldap.group.authorization.enable=false.";
 
     public IEnumerable<Finding> Check(Facts facts)
     {

@@ -28,6 +28,14 @@ public sealed class UserGroupTests
     [InlineData("+Group:sales", "sales", null, true)]
     [InlineData("+User:alice", "", null, true)]
     [InlineData("+User:alice -Group:guests", "", null, false)]
+    // The directory spells the group differently.
+    [InlineData("+User:alice -Group:guests", "", "Guests", false)]
+    // The directory's groups are outdated.
+    [InlineData("+Group:sales", "", "?sales", false)]
+    [InlineData("+Group:*", "", "?sales", false)]
+    [InlineData("+User:alice -Group:guests", "", "?sales", true)]
+    [InlineData("+User:alice -Group:guests", "", "?guests", false)]
+    [InlineData("+User:alice -Group:*", "", "?guests", false)]
     public void A_user_has_the_rules_of_its_groups(string rules, string ofToken, string? ofDirectory, bool isAllowed)
     {
         var authorizer = CreateAuthorizer(rules, [], ofDirectory);
@@ -41,6 +49,7 @@ public sealed class UserGroupTests
     [InlineData("Group:admins", "admins", null, true)]
     [InlineData("Group:admins", "", "admins,guests", true)]
     [InlineData("Group:admins", "", null, false)]
+    [InlineData("Group:admins", "", "?admins", false)]
     [InlineData("User:admins", "admins", "admins", false)]
     public void Super_users_may_be_groups(string superUser, string ofToken, string? ofDirectory, bool isAllowed) =>
         Assert.Equal(
@@ -99,12 +108,16 @@ public sealed class UserGroupTests
     }
 
     /// <param name="rules">Principals that may (+) or may not (-) write to the topic.</param>
+    /// <param name="ofDirectory">Null for unknown groups. A leading question mark makes them outdated.</param>
     private static IAuthorizer CreateAuthorizer(string rules, string[] superUsers, string? ofDirectory)
     {
         var all = rules.Split(' ').ToDictionary(_ => Guid.NewGuid(), rule => new AccessRule(
             Orders.Type, Orders.Name, RulePattern.Literal, rule[1..], "*", Operation.Write,
             rule[0] == '+' ? RulePermission.Allow : RulePermission.Deny));
-        var directory = new GroupsReport(ofDirectory?.Split(',', StringSplitOptions.RemoveEmptyEntries));
+        var directory = new GroupsReport(ofDirectory?.TrimStart('?').Split(',', StringSplitOptions.RemoveEmptyEntries))
+        {
+            IsOutdated = ofDirectory is ['?', ..],
+        };
         return new AccessPolicy(superUsers, false, null) { Directory = GroupsReport.Parse(directory.ToString()) }
             .AuthorizerOf(() => all);
     }
