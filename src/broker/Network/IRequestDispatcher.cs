@@ -209,6 +209,9 @@ public sealed class ClientConnection(string id, string listenerName, string remo
     /// <summary>The SASL login; null on a listener without SASL.</summary>
     public ClientLogin? Login { get; internal set; }
 
+    /// <summary>What the client has logged in with.</summary>
+    public ConnectionCredentials Credentials { get; } = new();
+
     /// <summary>Null unless the client's login is its certificate.</summary>
     public CertificateLogin? CertificateLogin { get; internal set; }
 

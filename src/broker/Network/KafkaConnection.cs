@@ -104,6 +104,24 @@ internal sealed class KafkaConnection : IDisposable
     /// <summary>Closes the connection for a routine reason, which is logged only at debug level.</summary>
     public void Close(string reason) => Close(reason, LogLevel.Debug);
 
+    /// <summary>Closes the connection if its credentials have ended. Called on a timer.</summary>
+    public void CheckCredentials()
+    {
+        try
+        {
+            if (!_closeRequested.Task.IsCompleted && _client.Credentials.CheckEnded(_time))
+            {
+                Close(ConnectionCredentials.EndReason, LogLevel.Information);
+            }
+        }
+        catch (Exception e)
+        {
+            // An exception on a timer would end the process.
+            NetworkLog.ConnectionFailed(_log, e, _client.Id, _client.RemoteAddress);
+            Close("its credentials cannot be checked");
+        }
+    }
+
     /// <summary>Runs until either side closes; returns when every started request is served or given up.</summary>
     public async Task RunAsync()
     {
@@ -171,6 +189,7 @@ internal sealed class KafkaConnection : IDisposable
             try
             {
                 var certificate = await tls.OpenAsync(_settings.Tls!, _closed.Token);
+                _client.Credentials.SetCertificate(CertificateCredential.Of(certificate));
                 if (certificate is not null && _client.Login is null)
                 {
                     if (_settings.Tls!.PrincipalOf(certificate) is not { } principal)

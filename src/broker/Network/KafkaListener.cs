@@ -294,6 +294,10 @@ public sealed class KafkaListener : IAsyncDisposable
     {
         _rejections.ReportSuppressedRejections();
         CloseTimedOutConnections();
+        foreach (var (_, (connection, _)) in _connections)
+        {
+            connection.CheckCredentials();
+        }
     }
 
     private void CloseTimedOutConnections()

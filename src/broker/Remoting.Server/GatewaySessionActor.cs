@@ -1,5 +1,6 @@
 using Akka.Actor;
 using Akka.Remote;
+using Milena.Network;
 using Milena.Remoting;
 
 namespace Milena.Remoting.Server;
@@ -177,6 +178,10 @@ internal sealed class GatewaySessionActor : ReceiveActor, IWithTimers
         else if (_session.IsLoginPending && Now - _openedAt > LoginTimeout)
         {
             EndSession($"it has not authenticated within {LoginTimeout.TotalSeconds} s");
+        }
+        else if (_session.CheckCredentialsEnded())
+        {
+            EndSession(ConnectionCredentials.EndReason);
         }
         else if (_services.Memory.IsShort && _session.StalledRequestTime > StalledRequestTimeout)
         {

@@ -42,6 +42,7 @@ internal sealed class RequestSession
         {
             Principal = origin.Principal,
         };
+        _client.Credentials.SetCertificate(origin.Certificate);
         if (origin.Login is { } login)
         {
             _client.Login = new ClientLogin(_client, login, services.Limits.Audit, services.Time);
@@ -106,6 +107,9 @@ internal sealed class RequestSession
         await writing;
         return reason;
     }
+
+    /// <inheritdoc cref="ConnectionCredentials.CheckEnded"/>
+    public bool CheckCredentialsEnded() => _client.Credentials.CheckEnded(_services.Time);
 
     /// <summary>The client is gone: cancels all waits on its behalf.</summary>
     public void Abandon() => _closed.Cancel();

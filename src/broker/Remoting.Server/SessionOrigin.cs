@@ -1,6 +1,7 @@
 using Akka.Actor;
 using Milena.Network;
 using Milena.Security;
+using Milena.Security.Authentication;
 
 namespace Milena.Remoting.Server;
 
@@ -11,6 +12,9 @@ internal sealed record SessionOrigin(string Name, string Host)
 {
     /// <summary>The user of the client's certificate, if that is its login.</summary>
     public Principal Principal { get; init; } = Principal.Anonymous;
+
+    /// <summary>The certificate of the client's connection, even if the client must also log in.</summary>
+    public SessionCredential Certificate { get; init; } = SessionCredential.Permanent;
 
     /// <summary>How the client must log in; null if it need not.</summary>
     public LoginSettings? Login { get; init; }

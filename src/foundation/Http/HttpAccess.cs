@@ -1,11 +1,13 @@
 using System.Net;
 using System.Net.Security;
 using System.Security.Cryptography.X509Certificates;
+using Microsoft.AspNetCore.Connections.Features;
 using Microsoft.AspNetCore.Http;
 using Microsoft.AspNetCore.Http.Features;
 using Microsoft.AspNetCore.Routing;
 using Milena.Security;
 using Milena.Security.Auditing;
+using Milena.Security.Authentication;
 
 namespace Milena.Http;
 
@@ -22,13 +24,6 @@ public sealed record HttpSecurity
 
     /// <summary>Null for a port that lets in every client.</summary>
     public IHttpLogins? Logins { get; init; }
-
-    /// <summary>
-    /// The interval at which the login of an open request is checked again (<c>connections.max.reauth.ms</c>); zero for
-    /// never.
-    /// </summary>
-    /// <remarks>At most 49 days, which is the limit of a timer.</remarks>
-    public TimeSpan MaxSession { get; init; }
 
     /// <summary>Called for each connection with the client's address; null for a port without TLS.</summary>
     public Func<string, SslServerAuthenticationOptions>? Tls { get; init; }
@@ -61,6 +56,9 @@ public sealed record HttpCaller(Principal Principal, string Host, IAuthorizer Au
 {
     /// <summary>Records the decisions about this client; null if nothing is audited.</summary>
     public AuditTrail? Audit { get; init; }
+
+    /// <summary>What the client has logged in with. Its open requests end with it.</summary>
+    public SessionCredential Credential { get; init; } = SessionCredential.Permanent;
 
     /// <summary>The request's name in the audit trail, and its path.</summary>
     public (string Method, string? Path) Request { get; init; }
@@ -139,11 +137,10 @@ public static class HttpAccess
         var host = HostOf(context.Connection.RemoteIpAddress);
         // Earlier middleware may have authenticated the request from a session. That middleware is then responsible for
         // ending the request when the session ends.
-        var sessionCaller = context.Caller();
         HttpCaller caller;
         if (security.Logins is { } logins)
         {
-            caller = sessionCaller ?? await LogInAsync(context, logins, host);
+            caller = context.Caller() ?? await LogInAsync(context, logins, host);
         }
         else
         {
@@ -168,9 +165,9 @@ public static class HttpAccess
             Require(caller, operation, Resource.Cluster);
         }
 
-        if (security.Logins is not null && security.MaxSession > TimeSpan.Zero)
+        if (security.Logins is not null)
         {
-            await ServeWhileLoggedInAsync(context, next, security, caller, requiredOperation, sessionCaller);
+            await ServeWhileLoggedInAsync(context, next, caller, requiredOperation);
             return;
         }
 
@@ -197,47 +194,21 @@ public static class HttpAccess
     }
 
     /// <summary>Aborts a long request, such as a stream or a WebSocket, once it would no longer be admitted.</summary>
-    /// <remarks>
-    /// HTTP cannot authenticate again within a request, so the node periodically checks the credentials that the client
-    /// sent.
-    /// </remarks>
     /// <param name="requiredOperation">The operation that must be allowed on the cluster; null for none.</param>
     private static async Task ServeWhileLoggedInAsync(
-        HttpContext context,
-        RequestDelegate next,
-        HttpSecurity security,
-        HttpCaller caller,
-        Operation? requiredOperation,
-        HttpCaller? sessionCaller)
+        HttpContext context, RequestDelegate next, HttpCaller caller, Operation? requiredOperation)
     {
-        // Read these values first: the context is not thread-safe, and from here on the request's handler uses it.
-        var authorization = (string?)context.Request.Headers.Authorization;
-        var certificate = context.Connection.ClientCertificate;
+        // Read this first: the context is not thread-safe, and from here on the request's handler uses it.
         var lifetime = context.Features.GetRequiredFeature<IHttpRequestLifetimeFeature>();
-        var requestAborted = context.RequestAborted;
         var serving = next(context);
         try
         {
-            while (true)
+            do
             {
-                await serving.WaitAsync(security.MaxSession).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
-                if (serving.IsCompleted)
-                {
-                    break;
-                }
-
-                var currentCaller = sessionCaller
-                    ?? await security.Logins!.LogInAsync(authorization, certificate, caller.Host, requestAborted);
-                if (currentCaller is null || currentCaller.Principal != caller.Principal)
-                {
-                    break;
-                }
-
-                if (requiredOperation is { } operation && !currentCaller.WouldAllow(operation, Resource.Cluster))
-                {
-                    break;
-                }
+                await serving.WaitAsync(SessionCredential.CheckInterval)
+                    .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
             }
+            while (!serving.IsCompleted && IsAdmitted(caller, requiredOperation));
         }
         finally
         {
@@ -249,6 +220,10 @@ public static class HttpAccess
             await serving;
         }
     }
+
+    private static bool IsAdmitted(HttpCaller caller, Operation? requiredOperation) =>
+        caller.Credential.IsValid
+        && (requiredOperation is not { } operation || caller.WouldAllow(operation, Resource.Cluster));
 
     private static async Task<HttpCaller> LogInAsync(HttpContext context, IHttpLogins logins, string host)
     {
@@ -262,6 +237,12 @@ public static class HttpAccess
             {
                 return caller;
             }
+        }
+
+        if (context.Connection.ClientCertificate is not null)
+        {
+            // The certificate may be the cause, and the client can show another only on a new connection.
+            context.Features.Get<IConnectionLifetimeNotificationFeature>()?.RequestClose();
         }
 
         context.Response.Headers.WWWAuthenticate = logins.Challenges.ToArray();

@@ -26,8 +26,8 @@ public sealed record SecurityGaps
     public IReadOnlyList<string> OpenDirectories { get; init; } = [];
 
     /// <summary>
-    /// The super users, and the users with <c>Alter</c> on the cluster, whose names an identity provider or a user
-    /// directory can give to an account.
+    /// The users with <c>Alter</c> on the cluster whose names an identity provider or a user directory can give to an
+    /// account.
     /// </summary>
     public IReadOnlyList<string> ExternalSuperUsers { get; init; } = [];
 

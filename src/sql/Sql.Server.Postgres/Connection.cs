@@ -7,6 +7,7 @@ using System.Security.Cryptography;
 using System.Security.Cryptography.X509Certificates;
 using Milena.Http;
 using Milena.Platform;
+using Milena.Security.Authentication;
 using Milena.Sql.Postgres;
 using Milena.Sql.Server.Api;
 using Milena.Sql.Server.Running;
@@ -110,7 +111,7 @@ internal sealed class Connection(PostgresListener listener, Socket socket, int i
         }
 
         var certificate = (_stream as SslStream)?.RemoteCertificate as X509Certificate2;
-        Login? login = null;
+        HttpCaller? login = null;
         if (listener.Logins is { } logins)
         {
             login = await Login.AuthenticateAsync(logins, user, certificate, host, _stream, _output!, token);
@@ -120,10 +121,10 @@ internal sealed class Connection(PostgresListener listener, Socket socket, int i
         var node = await listener.NodeAsync(token);
         var caller = login is null
             ? null
-            : login.Caller with { Audit = listener.Security.Audit, Request = ("SQL.postgres", null) };
+            : login with { Audit = listener.Security.Audit, Request = ("SQL.postgres", null) };
         var rights = new UserPermissions(caller);
         await using var session = new ClientSession(
-            node, rights, id, login?.Caller.Principal.Name ?? user, startup, node.Options.Memory)
+            node, rights, id, login?.Principal.Name ?? user, startup, node.Options.Memory)
         {
             ClientEndpoint = DescribeEndpoint(socket.RemoteEndPoint),
             ServerEndpoint = DescribeEndpoint(socket.LocalEndPoint),
@@ -135,7 +136,7 @@ internal sealed class Connection(PostgresListener listener, Socket socket, int i
 
         var pipe = new Pipe(new PipeOptions(useSynchronizationContext: false));
         _conversation = new Conversation(
-            session, listener.GetOrCreateSampler(node), pipe.Reader.AsStream(), _output, CheckLoginAsync, listener.Log);
+            session, listener.GetOrCreateSampler(node), pipe.Reader.AsStream(), _output, CheckLogin, listener.Log);
         Task[] backgroundTasks = [ReceiveAsync(pipe.Writer, closing), WatchLoginAsync(login, closing)];
         try
         {
@@ -148,9 +149,9 @@ internal sealed class Connection(PostgresListener listener, Socket socket, int i
             await pipe.Reader.CompleteAsync();
         }
 
-        async ValueTask CheckLoginAsync()
+        void CheckLogin()
         {
-            if (login is not null && !await login.HoldsAsync(token))
+            if (login is { Credential.IsValid: false })
             {
                 throw CredentialsExpiredError;
             }
@@ -263,9 +264,9 @@ internal sealed class Connection(PostgresListener listener, Socket socket, int i
     /// <summary>
     /// Closes the connection when its login is no longer accepted, even in the middle of a statement.
     /// </summary>
-    private async Task WatchLoginAsync(Login? login, CancellationTokenSource closing)
+    private async Task WatchLoginAsync(HttpCaller? login, CancellationTokenSource closing)
     {
-        if (login is null || listener.Security.MaxSession <= TimeSpan.Zero)
+        if (login is null)
         {
             return;
         }
@@ -274,9 +275,9 @@ internal sealed class Connection(PostgresListener listener, Socket socket, int i
         {
             do
             {
-                await Task.Delay(listener.Security.MaxSession, closing.Token);
+                await Task.Delay(SessionCredential.CheckInterval, closing.Token);
             }
-            while (await login.HoldsAsync(closing.Token));
+            while (login.Credential.IsValid);
             _hasExpired = true;
         }
         finally

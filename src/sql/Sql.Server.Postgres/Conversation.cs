@@ -15,7 +15,7 @@ namespace Milena.Sql.Server.Postgres;
 /// every request.
 /// </param>
 internal sealed class Conversation(
-    ClientSession session, TopicSampler sampler, Stream input, Output output, Func<ValueTask> checkLogin, ILogger log)
+    ClientSession session, TopicSampler sampler, Stream input, Output output, Action checkLogin, ILogger log)
 {
     /// <summary>
     /// The OID of the type <c>unknown</c>. Like OID 0, it asks the server to infer a parameter's type.
@@ -73,7 +73,7 @@ internal sealed class Conversation(
                     _isCanceled = false;
                 }
 
-                await checkLogin();
+                checkLogin();
                 session.BeginImplicitTransaction();
             }
 

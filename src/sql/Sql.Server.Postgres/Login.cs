@@ -5,9 +5,8 @@ using Milena.Security.Authentication;
 
 namespace Milena.Sql.Server.Postgres;
 
-/// <summary>A client that has logged in.</summary>
-/// <param name="HoldsAsync">Checks whether the client's certificate, password or token is still valid.</param>
-internal sealed record Login(HttpCaller Caller, Func<CancellationToken, ValueTask<bool>> HoldsAsync)
+/// <summary>The authentication exchange of a connection.</summary>
+internal static class Login
 {
     // Request codes of the Authentication message ('R').
     private const int ClearPassword = 3;
@@ -20,7 +19,7 @@ internal sealed record Login(HttpCaller Caller, Func<CancellationToken, ValueTas
     /// The user name in the startup message. A certificate or token may identify a different user.
     /// </param>
     /// <exception cref="FatalException">The login is refused.</exception>
-    public static async Task<Login> AuthenticateAsync(
+    public static async Task<HttpCaller> AuthenticateAsync(
         PostgresLogins logins,
         string user,
         X509Certificate2? certificate,
@@ -35,7 +34,7 @@ internal sealed record Login(HttpCaller Caller, Func<CancellationToken, ValueTas
         {
             // The certificate suffices, unless it identifies another user and a password or token can be requested
             // instead.
-            if (!acceptsSecrets || certificateLogin.Caller.Principal.Name == user)
+            if (!acceptsSecrets || certificateLogin.Principal.Name == user)
             {
                 return certificateLogin;
             }
@@ -73,21 +72,10 @@ internal sealed record Login(HttpCaller Caller, Func<CancellationToken, ValueTas
             return $"Basic {Convert.ToBase64String(Encoding.UTF8.GetBytes($"{user}:{secret}"))}";
         }
 
-        async Task<Login?> TryLogInAsync(string? authorization)
-        {
-            if (await logins.Judge.LogInAsync(authorization, certificate, host, cancellation) is not { } caller)
-            {
-                return null;
-            }
+        ValueTask<HttpCaller?> TryLogInAsync(string? authorization) =>
+            logins.Judge.LogInAsync(authorization, certificate, host, cancellation);
 
-            return new Login(caller, async token =>
-            {
-                var currentCaller = await logins.Judge.LogInAsync(authorization, certificate, host, token);
-                return currentCaller?.Principal == caller.Principal;
-            });
-        }
-
-        async Task<Login> RunScramExchangeAsync(ScramUsers users)
+        async Task<HttpCaller> RunScramExchangeAsync(ScramUsers users)
         {
             var mechanism = new ScramMechanism(users);
             output.Begin('R').Int32(Sasl).Text(mechanism.Name).Byte(0).End();
@@ -98,8 +86,6 @@ internal sealed record Login(HttpCaller Caller, Func<CancellationToken, ValueTas
                     States.ProtocolViolation, "the client chose a SASL mechanism that the server did not offer");
             }
 
-            // Read the credential before the exchange does, so that a password change in between invalidates the login.
-            var credential = users.Find(user);
             var exchange = mechanism.BeginFor(user);
             var step = await exchange.NextAsync(initialResponse.ReadValue() ?? default, cancellation);
             if (step is ExchangeStep.Challenge challenge)
@@ -116,8 +102,11 @@ internal sealed record Login(HttpCaller Caller, Func<CancellationToken, ValueTas
             }
 
             output.Begin('R').Int32(SaslFinal).Bytes(accepted.Bytes.Span).End();
-            return new Login(
-                new HttpCaller(accepted.Principal, host, logins.Authorizer), _ => new(users.Find(user) == credential));
+            var ofCertificate = certificateLogin?.Credential ?? SessionCredential.Permanent;
+            return new HttpCaller(accepted.Principal, host, logins.Authorizer)
+            {
+                Credential = ofCertificate.And(accepted.Credential),
+            };
         }
 
         async Task<Message> ReadPasswordMessageAsync()

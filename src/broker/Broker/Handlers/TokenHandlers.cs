@@ -37,10 +37,11 @@ public static class TokenHandlers
             return null;
         }
 
-        return new DelegationTokens(secretKey, FindByIdAsync, broker.Time);
-
-        ValueTask<IssuedToken?> FindByIdAsync(string id) =>
-            FindTokenAsync(broker, () => broker.Image.Access.Tokens.GetValueOrDefault(id));
+        return new DelegationTokens(
+            secretKey,
+            id => broker.Image.Access.Tokens.GetValueOrDefault(id),
+            async () => await broker.TryCatchUpAsync(),
+            broker.Time);
     }
 
     /// <summary>
@@ -54,17 +55,17 @@ public static class TokenHandlers
     }
 
     /// <summary>
-    /// A connection outlives its password, and a token's secret would outlive the connection. So only a client whose
-    /// password is still valid gets a secret. Any other client is disconnected, and has to log in again.
+    /// A connection outlives its credential by a moment, and a token's secret would outlive the connection. So only a
+    /// client whose credential is still valid gets a secret. Any other client is disconnected.
     /// </summary>
-    internal static async ValueTask<bool> ConfirmPasswordOrCloseAsync(RequestContext context)
+    internal static bool ConfirmCredentialOrClose(RequestContext context, SessionCredential credential)
     {
-        if (context.Connection.Login is not { } login || await login.IsPasswordValidAsync())
+        if (credential.IsValid)
         {
             return true;
         }
 
-        context.CloseReason = "it requests delegation tokens, and its password is no longer accepted";
+        context.CloseReason = "it requests delegation tokens, and its credential is no longer valid";
         return false;
     }
 
@@ -159,7 +160,9 @@ internal sealed class CreateDelegationTokenHandler(BrokerContext broker, Delegat
     private async Task<(CreateDelegationTokenResponse? Response, ErrorCode Error)> CreateTokenAsync(
         RequestContext context, CreateDelegationTokenRequest forwarded)
     {
-        if (!await TokenHandlers.ConfirmPasswordOrCloseAsync(context))
+        // Read once, so that the client cannot escape the second check by logging in with another credential.
+        var credential = context.Connection.Credentials.Current;
+        if (!TokenHandlers.ConfirmCredentialOrClose(context, credential))
         {
             return (null, ErrorCode.DelegationTokenRequestNotAllowed);
         }
@@ -172,7 +175,7 @@ internal sealed class CreateDelegationTokenHandler(BrokerContext broker, Delegat
 
         // The controller may have deleted the user just before it created the token. This broker has applied both by
         // now, because a response arrives only after the earlier decisions.
-        if (await TokenHandlers.ConfirmPasswordOrCloseAsync(context))
+        if (TokenHandlers.ConfirmCredentialOrClose(context, credential))
         {
             return (response, ErrorCode.None);
         }
@@ -267,12 +270,15 @@ internal sealed class DescribeDelegationTokenHandler(BrokerContext broker, Deleg
         ApiKey.DescribeDelegationToken, new(1, 3),
         [new(Operation.Describe, ResourceType.DelegationToken), new(Operation.DescribeTokens, ResourceType.User)])
 {
-    protected override async ValueTask<IResponseMessage?> HandleAsync(
-        RequestContext context, DescribeDelegationTokenRequest request)
+    protected override ValueTask<IResponseMessage?> HandleAsync(
+        RequestContext context, DescribeDelegationTokenRequest request) => new(ListTokens(context, request));
+
+    private DescribeDelegationTokenResponse ListTokens(RequestContext context, DescribeDelegationTokenRequest request)
     {
         // Read before the check, so that the response has no token that was created after the password ended.
         var issuedTokens = broker.Image.Access.Tokens;
-        if (!TokenHandlers.MayRequestTokens(context) || !await TokenHandlers.ConfirmPasswordOrCloseAsync(context))
+        var credential = context.Connection.Credentials.Current;
+        if (!TokenHandlers.MayRequestTokens(context) || !TokenHandlers.ConfirmCredentialOrClose(context, credential))
         {
             return new DescribeDelegationTokenResponse { ErrorCode = ErrorCode.DelegationTokenRequestNotAllowed };
         }

@@ -7,7 +7,7 @@ namespace Milena.Host;
 /// <summary>The passwords that a broker sends to other brokers and accepts from them.</summary>
 /// <remarks>
 /// They follow the configuration file while its login has the option <c>reload</c>, which
-/// <c>milena secure change-password</c> writes. The file is read at a login, at most once a second. Thread-safe.
+/// <c>milena secure change-password</c> writes. The file is read at most once a second. Thread-safe.
 /// </remarks>
 /// <param name="file">The properties file that has the login; null if the login comes from elsewhere.</param>
 /// <param name="setting">The name of the login's setting in that file.</param>
@@ -37,17 +37,19 @@ internal sealed class BrokerPasswords(NodePassword initial, string? file, string
         }
     }
 
-    public async ValueTask<bool> VerifyAsync(string user, string password, CancellationToken cancellation = default)
+    public async ValueTask<SessionCredential?> VerifyAsync(
+        string user, string password, CancellationToken cancellation = default)
     {
         var login = Current;
         var isAccepted = false;
         foreach (var accepted in login.Accepted)
         {
             var passwords = new ConfiguredPasswords([KeyValuePair.Create(login.User, accepted)]);
-            isAccepted |= await passwords.VerifyAsync(user, password, cancellation);
+            isAccepted |= await passwords.VerifyAsync(user, password, cancellation) is not null;
         }
 
-        return isAccepted;
+        // When the old password is dropped, all nodes send the new one, so they log in again at once.
+        return isAccepted ? new SessionCredential(() => Current.Accepted.Contains(password)) : null;
     }
 
     private void ReloadLogin()

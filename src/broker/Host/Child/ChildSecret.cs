@@ -45,8 +45,9 @@ internal sealed class ChildSecret : IPasswords
     public SecurityOptions CreateClientLogin(Requester requester) =>
         new() { Sasl = new() { Mechanism = "PLAIN", User = User, Password = _value, ActAs = requester.ToString() } };
 
-    public ValueTask<bool> VerifyAsync(string user, string password, CancellationToken cancellation = default) =>
-        new(AreEqual(password, _value) && user == User);
+    public ValueTask<SessionCredential?> VerifyAsync(
+        string user, string password, CancellationToken cancellation = default) =>
+        new(AreEqual(password, _value) && user == User ? SessionCredential.Permanent : null);
 
     /// <returns>The value of an <c>Authorization</c> header for a request of the parent.</returns>
     public string IssueToken(Requester requester)

@@ -1,3 +1,4 @@
+using System.Collections.Concurrent;
 using System.Threading.Channels;
 using Microsoft.Extensions.Logging;
 using Milena.Host.Configuration;
@@ -20,6 +21,13 @@ internal sealed partial class LdapDirectory : IPasswords
     private static readonly TimeSpan LogInterval = TimeSpan.FromMinutes(1);
 
     private readonly Channel<bool> _loginSlots = Channel.CreateBounded<bool>(MaxConcurrentLogins);
+
+    /// <summary>
+    /// The sessions of a user share their credential, so that the directory sees one check for all of them, and one
+    /// failed login after a change. A password stays in memory only while it is in use.
+    /// </summary>
+    private readonly ConcurrentDictionary<string, WeakReference<BoundPassword>> _passwordsInUse = new();
+
     private readonly Lock _gate = new();
     private readonly LdapSettings _settings;
     private readonly TimeProvider _time;
@@ -40,6 +48,8 @@ internal sealed partial class LdapDirectory : IPasswords
         }
     }
 
+    private sealed record BoundPassword(string Password, SessionCredential Credential);
+
     /// <summary>Null where the directory only verifies passwords.</summary>
     public LdapGroups? Groups { get; }
 
@@ -53,15 +63,41 @@ internal sealed partial class LdapDirectory : IPasswords
     public static LdapDirectory? Of(StaticSettings kafka, TimeProvider time, ILogger log) =>
         LdapSettings.Read(kafka, time) is { } settings ? new LdapDirectory(settings, time, log) : null;
 
-    public async ValueTask<bool> VerifyAsync(string user, string password, CancellationToken cancellation = default)
+    public async ValueTask<SessionCredential?> VerifyAsync(
+        string user, string password, CancellationToken cancellation = default)
     {
         // Reject empty credentials, because LDAP treats an empty password as a successful anonymous login. Reject NUL
         // characters too, because the native library would truncate the string there.
-        if (!IsUsable(user) || !IsUsable(password))
+        if (!IsUsable(user) || !IsUsable(password) || await CheckPasswordAsync(user, password, cancellation) != true)
         {
-            return false;
+            return null;
         }
 
+        var bound = FindPasswordInUse(user);
+        if (bound?.Password != password || !bound.Credential.IsValid)
+        {
+            // An outage of the directory ends no session.
+            var credential = SessionCredential.Rechecked(
+                async () => await CheckPasswordAsync(user, password, CancellationToken.None) != false,
+                _settings.RefreshInterval,
+                _time);
+            bound = new BoundPassword(password, credential);
+            _passwordsInUse[user] = new WeakReference<BoundPassword>(bound);
+        }
+
+        // The result refers to the whole entry, which keeps it in the table.
+        return new SessionCredential(() => bound.Credential.IsValid);
+
+        static bool IsUsable(string text) =>
+            text.Length is > 0 and <= MaxCredentialLength && !text.Contains('\0', StringComparison.Ordinal);
+    }
+
+    private BoundPassword? FindPasswordInUse(string user) =>
+        _passwordsInUse.TryGetValue(user, out var entry) && entry.TryGetTarget(out var bound) ? bound : null;
+
+    /// <returns>Null if the directory gives no response.</returns>
+    private async Task<bool?> CheckPasswordAsync(string user, string password, CancellationToken cancellation)
+    {
         try
         {
             await _loginSlots.Writer.WriteAsync(true, cancellation);
@@ -77,16 +113,13 @@ internal sealed partial class LdapDirectory : IPasswords
         }
         catch (OperationCanceledException) when (cancellation.IsCancellationRequested)
         {
-            return false;
+            return null;
         }
         catch (IOException e)
         {
             LogFailure(e.Message);
-            return false;
+            return null;
         }
-
-        static bool IsUsable(string text) =>
-            text.Length is > 0 and <= MaxCredentialLength && !text.Contains('\0', StringComparison.Ordinal);
     }
 
     private bool TryBindAsUser(LdapSession session, string user, string password)
@@ -100,8 +133,16 @@ internal sealed partial class LdapDirectory : IPasswords
             return false;
         }
 
+        // Groups list an entry under one of its names. Under another name, it would escape their deny rules.
+        if (entry.Names.SelectMany(GetGroups).Except(GetGroups(user)).Any())
+        {
+            return false;
+        }
+
         return session.TryBind(entry.DistinguishedName, password);
     }
+
+    private IReadOnlyList<string> GetGroups(string user) => Groups?.Of(user) ?? [];
 
     private void LogFailure(string reason)
     {

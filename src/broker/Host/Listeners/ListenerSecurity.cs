@@ -143,7 +143,6 @@ internal sealed class ListenerSecurity(
         {
             FailureDelay = TimeSpan.FromMilliseconds(ParseNumber(find("connection.failed.authentication.delay.ms"))),
             MaxRequestBytes = (int)ParseNumber(find("sasl.server.max.receive.size")),
-            RechecksPasswords = mechanisms.RechecksPasswords,
         };
     }
 

@@ -6,6 +6,7 @@ using System.Text;
 using Microsoft.Extensions.Logging;
 using Milena.Host.Child;
 using Milena.Http;
+using Milena.Network;
 using Milena.Security;
 using Milena.Security.Auditing;
 using Milena.Security.Authentication;
@@ -43,6 +44,10 @@ internal sealed class HttpLogins(
     private const int TokenBytes = 32;
 
     private static readonly TimeSpan LogInterval = TimeSpan.FromMinutes(1);
+
+    /// <summary>How often an open request's token is validated again: the issuer may withdraw its key.</summary>
+    private static readonly TimeSpan TokenCheckInterval = TimeSpan.FromMinutes(1);
+
     private static readonly UTF8Encoding StrictUtf8 =
         new(encoderShouldEmitUTF8Identifier: false, throwOnInvalidBytes: true);
 
@@ -50,6 +55,16 @@ internal sealed class HttpLogins(
     private readonly Lock _gate = new();
     private long? _reportedAt;
     private int _failures;
+
+    /// <param name="Principal">Null for a failed login.</param>
+    /// <param name="Error">Why the login has failed.</param>
+    private readonly record struct LoginResult(Principal? Principal, SessionCredential? Credential, string? Error)
+    {
+        public static LoginResult Accept(Principal principal, SessionCredential credential) =>
+            new(principal, credential, Error: null);
+
+        public static LoginResult Reject(string? error) => new(Principal: null, Credential: null, error);
+    }
 
     /// <summary>
     /// Maps a certificate to its user, or to null if no rule matches. Null if certificate logins are disabled.
@@ -109,7 +124,15 @@ internal sealed class HttpLogins(
             return null;
         }
 
-        (Principal? Principal, string? Error) login;
+        // A connection carries many requests, so its certificate may have ended since the handshake.
+        var ofCertificate = CertificateCredential.Of(certificate);
+        if (!ofCertificate.IsValid)
+        {
+            await RejectAsync(host, CertificateMechanism, "its certificate is no longer valid", cancellation);
+            return null;
+        }
+
+        LoginResult login;
         if (authorization is null)
         {
             login = AuthenticateCertificate(certificate!);
@@ -121,7 +144,7 @@ internal sealed class HttpLogins(
 
         if (login.Principal is { } principal)
         {
-            return new HttpCaller(principal, host, authorizer);
+            return new HttpCaller(principal, host, authorizer) { Credential = ofCertificate.And(login.Credential!) };
         }
 
         var mechanism = authorization is null ? CertificateMechanism : GetMechanismName(scheme);
@@ -178,18 +201,18 @@ internal sealed class HttpLogins(
         _ => null,
     };
 
-    private (Principal? Principal, string? Error) AuthenticateCertificate(X509Certificate2 certificate)
+    private LoginResult AuthenticateCertificate(X509Certificate2 certificate)
     {
         if (Certificates!(certificate) is not { } user)
         {
-            return (null,
+            return LoginResult.Reject(
                 $"no rule in ssl.principal.mapping.rules makes a user's name of its certificate ({certificate.Subject})");
         }
 
-        return (user, null);
+        return LoginResult.Accept(user, SessionCredential.Permanent);
     }
 
-    private async ValueTask<(Principal? Principal, string? Error)> AuthenticateHeaderAsync(
+    private async ValueTask<LoginResult> AuthenticateHeaderAsync(
         string scheme, string value, CancellationToken cancellation)
     {
         if (passwords is not null && scheme.Equals(Basic, StringComparison.OrdinalIgnoreCase))
@@ -202,36 +225,45 @@ internal sealed class HttpLogins(
             return await AuthenticateBearerAsync(tokens, value, cancellation);
         }
 
-        return (null, "it does not authenticate by a scheme of milena.http.authentication");
+        return LoginResult.Reject("it does not authenticate by a scheme of milena.http.authentication");
     }
 
-    private static async ValueTask<(Principal? Principal, string? Error)> AuthenticateBasicAsync(
+    private static async ValueTask<LoginResult> AuthenticateBasicAsync(
         IPasswords passwords, string value, CancellationToken cancellation)
     {
         if (!TryParseBasicCredentials(value, out var user, out var password))
         {
-            return (null,
+            return LoginResult.Reject(
                 "its Basic credentials cannot be read: they are a name, a colon and a password in UTF-8 and Base64");
         }
 
-        if (!await passwords.VerifyAsync(user, password, cancellation))
+        if (await passwords.VerifyAsync(user, password, cancellation) is not { } credential)
         {
-            return (null, "wrong password or unknown user");
+            return LoginResult.Reject("wrong password or unknown user");
         }
 
-        return (Principal.User(user), null);
+        return LoginResult.Accept(Principal.User(user), credential);
     }
 
-    private static async ValueTask<(Principal? Principal, string? Error)> AuthenticateBearerAsync(
+    private async ValueTask<LoginResult> AuthenticateBearerAsync(
         ITokens tokens, string value, CancellationToken cancellation)
     {
         if (value.Length > LoginLimits.MessageBytes)
         {
-            return (null, "the token is too long");
+            return LoginResult.Reject("the token is too long");
         }
 
         var result = await tokens.ValidateAsync(value, cancellation);
-        return (result.Principal, result.Wrong);
+        if (result.Principal is not { } principal)
+        {
+            return LoginResult.Reject(result.Wrong);
+        }
+
+        var acceptance = SessionCredential.Rechecked(
+            async () => (await tokens.ValidateAsync(value, CancellationToken.None)).Principal == principal,
+            TokenCheckInterval,
+            time);
+        return LoginResult.Accept(principal, SessionCredential.Until(result.ValidUntil, time).And(acceptance));
     }
 
     private static bool TryParseBasicCredentials(

@@ -8,6 +8,7 @@ using Milena.Host.Ldap;
 using Milena.Platform;
 using Milena.Security;
 using Milena.Security.Authentication;
+using Milena.Security.Rules;
 using Milena.Security.Tokens;
 using Milena.Settings;
 using Milena.Wire;
@@ -60,6 +61,9 @@ internal sealed class LoginMechanisms(
     /// </summary>
     public required StaticSettings Settings { get; init; }
 
+    /// <summary>The name of the listener at which brokers log in to each other; null for none.</summary>
+    public string? InterBrokerListener { get; init; }
+
     /// <summary>Null if the node does not accept delegation tokens.</summary>
     public DelegationTokens? Delegated { get; init; }
 
@@ -78,9 +82,6 @@ internal sealed class LoginMechanisms(
 
     /// <summary>Whether tokens must be signed, must not name a local user, and must have a verified address.</summary>
     public bool HasStrictTokens { get; init; }
-
-    /// <inheritdoc cref="LoginSettings.RechecksPasswords"/>
-    public bool RechecksPasswords { get; init; }
 
     /// <summary>The names for which <see cref="IsLocalUser"/> holds on a broker.</summary>
     public IEnumerable<string> LocalUsers => ConfiguredUsers.Union(metadata.Current.Access.Users.Keys);
@@ -147,8 +148,7 @@ internal sealed class LoginMechanisms(
                     + "use LDAP, or take tokens (bearer).");
         }
 
-        return new CachedPasswords(
-            CreatePasswords(find), user => metadata.Current.Access.Users.GetValueOrDefault(user), time);
+        return new CachedPasswords(CreatePasswords(find), time);
     }
 
     /// <summary>
@@ -179,7 +179,9 @@ internal sealed class LoginMechanisms(
             .Select(Settings.FindSet)
             .SelectMany(ParseJaasUsers)
             .Select(user => user.Key);
-        return [.. jaasUsers.Append(Principal.Anonymous.Name).Append(Brokers?.User).OfType<string>()];
+        var superUsers = AccessPolicy.ReservedNamesIn(Settings.GetString(AccessPolicy.SuperUsersSetting));
+        var reserved = superUsers.Append(Principal.Anonymous.Name).Append(Brokers?.User).OfType<string>();
+        return [.. jaasUsers, .. reserved];
     }
 
     private IMechanism CreateMechanism(Listener listener, string name, Func<string, string?> find) => name switch
@@ -189,10 +191,22 @@ internal sealed class LoginMechanisms(
         Bearer => new OAuthBearerMechanism(
             CreateTokenValidator(IPAddress.IsLoopback(listener.Bind.ToEndPoint().Address), find)),
         _ when _users.FirstOrDefault(user => user.Hash.MechanismName() == name) is { } known =>
-            new ScramMechanism(known, _services, Delegated),
+            CreateScramMechanism(listener, known, find),
         _ => throw new FormatException(
             $"sasl.enabled.mechanisms has {name}, which does not exist here: {string.Join(", ", SaslClient.Mechanisms)} do."),
     };
+
+    private ScramMechanism CreateScramMechanism(Listener listener, ScramUsers users, Func<string, string?> find)
+    {
+        var isUsedByBrokers = listener.Name == InterBrokerListener
+            && users.Hash.MechanismName() == Settings.GetString("sasl.mechanism.inter.broker.protocol");
+        var own = isUsedByBrokers ? NodePassword.Parse(find(Jaas)) : null;
+        return new ScramMechanism(users, _services, Delegated)
+        {
+            IsNodeLogin = (user, credential) =>
+                user == own?.User && metadata.Current.Brokers.Count > 1 && credential.IsOf(users.Hash, own.Password),
+        };
+    }
 
     /// <summary>
     /// Creates the validator for PLAIN passwords. It uses the users of the JAAS configuration, as Kafka does, or the

@@ -25,9 +25,6 @@ public sealed class NodeHttp
 {
     private const string Listener = "http";
 
-    /// <summary>How often a strict node checks open tabs and streams, unless its settings give an interval.</summary>
-    private const long StrictSessionMs = 60_000;
-
     private readonly HttpLogins? _logins;
     private readonly IAuthorizer _authorizer;
     private readonly AuditTrail? _audit;
@@ -114,12 +111,6 @@ public sealed class NodeHttp
                 $"The HTTP services cannot be opened ({NodeKeys.HttpAuthentication}, {NodeKeys.HttpTls}): {e.Message}");
         }
 
-        var sessionMs = long.Parse(Find("connections.max.reauth.ms")!, CultureInfo.InvariantCulture);
-        if (sessionMs <= 0 && configuration.IsStrict)
-        {
-            sessionMs = StrictSessionMs;
-        }
-
         var hasDefaults = _logins is null
             && _tls is null
             && audit is null
@@ -133,7 +124,6 @@ public sealed class NodeHttp
         {
             AllowedHosts = configuration.Http.AllowedHosts,
             Logins = _logins,
-            MaxSession = TimeSpan.FromMilliseconds(Math.Clamp(sessionMs, 0, int.MaxValue)),
             Tls = _tls is null ? null : CreateServerTlsOptions,
             Audit = audit,
         };

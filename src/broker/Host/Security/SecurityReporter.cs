@@ -80,7 +80,7 @@ internal sealed class SecurityReporter(
             .Where(rule => AllowsAlteringCluster(rule) && rule.Principal != AccessRule.Everyone)
             .Select(rule => rule.Principal)
             .Order(StringComparer.Ordinal);
-        var users = SuperUsers.Union(administrators)
+        var users = administrators.Except(SuperUsers)
             .Select(Principal.Parse)
             .Where(principal => principal == Principal.User(principal.Name));
         return [.. users.Select(user => user.Name).Where(name => !logins.IsLocalUser(name))];

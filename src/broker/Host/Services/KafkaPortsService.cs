@@ -11,6 +11,7 @@ using Milena.Replication;
 using Milena.Security;
 using Milena.Security.Auditing;
 using Milena.Security.Authentication;
+using Milena.Security.Rules;
 
 namespace Milena.Host.Services;
 
@@ -91,16 +92,15 @@ internal sealed class KafkaPortsService(
     private LoginMechanisms CreateLoginMechanisms()
     {
         var brokerUser = BrokerSecurity.Of(configuration)?.User;
-        var superUsers = configuration.Kafka.GetString("super.users")
-            .Split(';', StringSplitOptions.TrimEntries | StringSplitOptions.RemoveEmptyEntries);
+        var superUsers = AccessPolicy.SuperUsersIn(configuration.Kafka.GetString(AccessPolicy.SuperUsersSetting));
         return new LoginMechanisms(broker.Metadata, authorizer, time, logger, IsBrokerUser)
         {
             Brokers = BrokerSecurity.FindPlainLogin(configuration),
             Directory = directory,
             Settings = configuration.Kafka,
             HasStrictTokens = configuration.IsStrict,
-            RechecksPasswords = configuration.IsStrict,
             Delegated = TokenHandlers.TokensOf(broker),
+            InterBrokerListener = BrokerSecurity.FindInterBrokerListener(configuration)?.Name,
         };
 
         // Super users count as brokers: each broker may have its own user, which the others know only from super.users.

@@ -29,7 +29,6 @@ public sealed class ClientLogin
     private IExchange? _exchange;
     private long _loggedInAt;
     private TimeSpan? _lifetime;
-    private volatile Func<CancellationToken, ValueTask<bool>>? _recheckPasswordAsync;
     private volatile bool _isDone;
     private volatile bool _isDelegated;
     private volatile bool _takesBareTokens;
@@ -76,11 +75,6 @@ public sealed class ClientLogin
 
         return null;
     }
-
-    /// <returns>
-    /// False if the listener rechecks passwords, and the client's last password is no longer accepted.
-    /// </returns>
-    public ValueTask<bool> IsPasswordValidAsync() => _recheckPasswordAsync?.Invoke(_client.Closed) ?? new(true);
 
     /// <summary>Begins a login by the mechanism that the client names.</summary>
     public SaslHandshakeResponse Begin(RequestContext context, SaslHandshakeRequest request)
@@ -133,6 +127,9 @@ public sealed class ClientLogin
                     "A connection cannot change its user.");
             case ExchangeStep.Accepted accepted when accepted.ValidUntil <= _time.GetUtcNow():
                 return await RejectLoginAsync(context, "its token has expired", "The token has expired.");
+            case ExchangeStep.Accepted { Credential.IsValid: false }:
+                return await RejectLoginAsync(
+                    context, "its credential has ended during the login", "The credential is no longer valid.");
             case ExchangeStep.Accepted accepted:
                 var lifetimeMs = StartSession(accepted);
                 return new SaslAuthenticateResponse { AuthBytes = accepted.Bytes, SessionLifetimeMs = lifetimeMs };
@@ -160,12 +157,8 @@ public sealed class ClientLogin
         _exchange = null;
         _takesBareTokens = false;
 
-        // A later login without a password keeps the check, because requests of the earlier login may be under way.
-        if (_settings.RechecksPasswords && accepted.RecheckPasswordAsync is not null)
-        {
-            _recheckPasswordAsync = accepted.RecheckPasswordAsync;
-        }
-
+        var expiry = accepted.ValidUntil is { } end ? SessionCredential.Until(end, _time) : SessionCredential.Permanent;
+        _client.Credentials.SetLogin(expiry.And(accepted.Credential));
         _isDelegated = accepted.IsDelegated;
         _client.SetPrincipal(accepted.Principal, accepted.Host);
         _isDone = true;

@@ -13,9 +13,6 @@ public sealed record LoginSettings(IReadOnlyList<OfferedMechanism> Mechanisms)
 
     /// <summary>The largest request before the login, in bytes (<c>sasl.server.max.receive.size</c>).</summary>
     public int MaxRequestBytes { get; init; } = 512 * 1024;
-
-    /// <summary>Whether <see cref="ClientLogin.IsPasswordValidAsync"/> checks the password of a login again.</summary>
-    public bool RechecksPasswords { get; init; }
 }
 
 /// <param name="MaxSession">

@@ -14,7 +14,8 @@ public enum ClientCertificates
 }
 
 /// <summary>
-/// The TLS configuration of one listener. It can change at run time; open connections are not affected.
+/// The TLS configuration of one listener. It can change at run time; <see cref="CertificateCredential"/> then tells
+/// which open connections must end.
 /// </summary>
 public sealed class ServerTls
 {
@@ -113,12 +114,18 @@ public sealed class ServerTls
                 return null;
             }
 
-            if (takesOwn && presented is not null && IsOwnCertificate(presented, certificates))
+            var problem = certificates.FindPeerProblem(presented, chain, errors, host: null);
+            if (problem is null)
             {
+                CertificateCredential.Register(presented!, chain!, this, certificates, _time);
+            }
+            else if (takesOwn && presented is not null && IsOwnCertificate(presented, certificates))
+            {
+                CertificateCredential.RegisterOwn(presented, this);
                 return null;
             }
 
-            return certificates.FindPeerProblem(presented, chain, errors, host: null);
+            return problem;
         }
     }
 

@@ -63,7 +63,11 @@ public sealed class SecuredClients(
         await plain.WriteAsync(ClientGreeting.Bytes, stopping);
         await using var tls = new SslStream(plain);
         var certificate = await AuthenticateAsync(tls, host, listener, stopping);
-        var origin = new SessionOrigin(host, host) { Login = listener.Login };
+        var origin = new SessionOrigin(host, host)
+        {
+            Certificate = CertificateCredential.Of(certificate),
+            Login = listener.Login,
+        };
         if (certificate is not null && listener.Login is null)
         {
             var principal = listener.Tls!.PrincipalOf(certificate) ?? throw RejectCertificate(

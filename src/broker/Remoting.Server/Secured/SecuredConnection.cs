@@ -44,6 +44,9 @@ internal sealed class SecuredConnection(
                     case ClientFrame.Heartbeat:
                         Send(AkkaFrames.Heartbeat);
                         break;
+                    case ClientFrame.Session { Message: OpenSession } when !origin.Certificate.IsValid:
+                        // A new session needs a new handshake.
+                        return;
                     case ClientFrame.Session frame:
                         if (TryRelayMessage(frame))
                         {

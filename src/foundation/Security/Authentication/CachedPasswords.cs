@@ -9,12 +9,7 @@ namespace Milena.Security.Authentication;
 /// thousands of hash iterations.
 /// </summary>
 /// <remarks>Wrong passwords are never cached, so that timing reveals nothing about users.</remarks>
-/// <param name="credentialOf">
-/// Returns a user's stored credential, which is compared by reference to detect a password change. It returns null if
-/// the user has no stored credential, or if the password cannot change.
-/// </param>
-public sealed class CachedPasswords(IPasswords passwords, Func<string, object?> credentialOf, TimeProvider time)
-    : IPasswords
+public sealed class CachedPasswords(IPasswords passwords, TimeProvider time) : IPasswords
 {
     private static readonly TimeSpan MaxAge = TimeSpan.FromMinutes(1);
 
@@ -25,23 +20,22 @@ public sealed class CachedPasswords(IPasswords passwords, Func<string, object?> 
     private readonly ConcurrentDictionary<string, VerifiedPassword> _cache = new(StringComparer.Ordinal);
 
     /// <param name="Digest">An HMAC of the password, with a key that only this object has.</param>
-    private sealed record VerifiedPassword(byte[] Digest, object? Credential, long VerifiedAt);
+    private sealed record VerifiedPassword(byte[] Digest, SessionCredential Credential, long VerifiedAt);
 
-    public async ValueTask<bool> VerifyAsync(string user, string password, CancellationToken cancellation = default)
+    public async ValueTask<SessionCredential?> VerifyAsync(
+        string user, string password, CancellationToken cancellation = default)
     {
-        // Read the credential first: if it changes during the check, the cached entry does not match at the next call.
-        var credential = credentialOf(user);
         var digest = HMACSHA256.HashData(_key, Encoding.UTF8.GetBytes(password));
         if (_cache.TryGetValue(user, out var cached)
-            && IsCurrent(cached, credential)
+            && IsCurrent(cached)
             && CryptographicOperations.FixedTimeEquals(cached.Digest, digest))
         {
-            return true;
+            return cached.Credential;
         }
 
-        if (!await passwords.VerifyAsync(user, password, cancellation).ConfigureAwait(false))
+        if (await passwords.VerifyAsync(user, password, cancellation).ConfigureAwait(false) is not { } credential)
         {
-            return false;
+            return null;
         }
 
         if (_cache.Count >= MaxUsers)
@@ -50,9 +44,9 @@ public sealed class CachedPasswords(IPasswords passwords, Func<string, object?> 
         }
 
         _cache[user] = new VerifiedPassword(digest, credential, time.GetTimestamp());
-        return true;
+        return credential;
     }
 
-    private bool IsCurrent(VerifiedPassword cached, object? credential) =>
-        ReferenceEquals(cached.Credential, credential) && time.GetElapsedTime(cached.VerifiedAt) < MaxAge;
+    private bool IsCurrent(VerifiedPassword cached) =>
+        time.GetElapsedTime(cached.VerifiedAt) < MaxAge && cached.Credential.IsValid;
 }

@@ -20,8 +20,10 @@ public sealed record IssuedToken(
 /// The secrets of delegation tokens (KIP-48). Each is derived from the token's id and the brokers' key, so none is
 /// stored.
 /// </summary>
-/// <param name="find">Finds a token by its id.</param>
-public sealed class DelegationTokens(string key, Func<string, ValueTask<IssuedToken?>> find, TimeProvider time)
+/// <param name="find">Finds a token by its id, in the broker's current metadata.</param>
+/// <param name="catchUpAsync">Waits for the newest metadata, because an unknown token may be very new.</param>
+public sealed class DelegationTokens(
+    string key, Func<string, IssuedToken?> find, Func<Task> catchUpAsync, TimeProvider time)
 {
     public const string KeySetting = "delegation.token.secret.key";
 
@@ -40,8 +42,12 @@ public sealed class DelegationTokens(string key, Func<string, ValueTask<IssuedTo
     /// <param name="last">The server's final SCRAM message.</param>
     internal async ValueTask<ExchangeStep> AcceptAsync(string id, ReadOnlyMemory<byte> last)
     {
-        var token = await find(id).ConfigureAwait(false);
-        if (token is null || token.ExpiryMs <= time.GetUtcNow().ToUnixTimeMilliseconds())
+        if (find(id) is null)
+        {
+            await catchUpAsync().ConfigureAwait(false);
+        }
+
+        if (FindUnexpired(id) is not { } token)
         {
             return new ExchangeStep.Rejected(
                 $"its delegation token '{AuthenticationErrors.SanitizeForLog(id)}' has expired",
@@ -49,6 +55,13 @@ public sealed class DelegationTokens(string key, Func<string, ValueTask<IssuedTo
         }
 
         var validUntil = DateTimeOffset.FromUnixTimeMilliseconds(token.ExpiryMs);
-        return new ExchangeStep.Accepted(Principal.Parse(token.Owner), last, validUntil) { IsDelegated = true };
+        return new ExchangeStep.Accepted(Principal.Parse(token.Owner), last, validUntil)
+        {
+            IsDelegated = true,
+            Credential = new SessionCredential(() => FindUnexpired(id) is not null),
+        };
     }
+
+    private IssuedToken? FindUnexpired(string id) =>
+        find(id) is { } token && token.ExpiryMs > time.GetUtcNow().ToUnixTimeMilliseconds() ? token : null;
 }

@@ -7,9 +7,9 @@ public abstract record ExchangeStep
     {
     }
 
-    /// <summary>Sets <see cref="Accepted.RecheckPasswordAsync"/>. Other steps stay as they are.</summary>
-    internal ExchangeStep AttachRecheck(Func<CancellationToken, ValueTask<bool>> recheck) =>
-        this is Accepted accepted ? accepted with { RecheckPasswordAsync = recheck } : this;
+    /// <summary>Sets <see cref="Accepted.Credential"/>. Other steps stay as they are.</summary>
+    internal ExchangeStep AttachCredential(SessionCredential credential) =>
+        this is Accepted accepted ? accepted with { Credential = credential } : this;
 
     /// <summary>The client has to respond to these bytes.</summary>
     public sealed record Challenge(ReadOnlyMemory<byte> Bytes) : ExchangeStep;
@@ -30,8 +30,8 @@ public abstract record ExchangeStep
         /// <summary>Whether the client has shown a delegation token of the principal.</summary>
         public bool IsDelegated { get; init; }
 
-        /// <summary>Checks whether the password of this login is still valid; null for a login without one.</summary>
-        public Func<CancellationToken, ValueTask<bool>>? RecheckPasswordAsync { get; init; }
+        /// <summary>The session ends with this credential, and at the latest at <see cref="ValidUntil"/>.</summary>
+        public SessionCredential Credential { get; init; } = SessionCredential.Permanent;
     }
 
     /// <summary>The login has failed, and the connection ends.</summary>

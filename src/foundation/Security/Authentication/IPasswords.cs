@@ -7,10 +7,10 @@ namespace Milena.Security.Authentication;
 public interface IPasswords
 {
     /// <summary>
-    /// False for a wrong password and for an unknown user. Both take the same time, unless a directory is asked.
+    /// Null for a wrong password and for an unknown user. Both take the same time, unless a directory is asked.
     /// </summary>
-    /// <param name="cancellation">Fires when the client is gone. The response is then false.</param>
-    ValueTask<bool> VerifyAsync(string user, string password, CancellationToken cancellation = default);
+    /// <param name="cancellation">Fires when the client is gone. The response is then null.</param>
+    ValueTask<SessionCredential?> VerifyAsync(string user, string password, CancellationToken cancellation = default);
 }
 
 /// <summary>
@@ -19,11 +19,12 @@ public interface IPasswords
 /// </summary>
 public sealed class CombinedPasswords(IPasswords first, IPasswords second) : IPasswords
 {
-    public async ValueTask<bool> VerifyAsync(string user, string password, CancellationToken cancellation = default)
+    public async ValueTask<SessionCredential?> VerifyAsync(
+        string user, string password, CancellationToken cancellation = default)
     {
-        var isAcceptedByFirst = await first.VerifyAsync(user, password, cancellation).ConfigureAwait(false);
-        var isAcceptedBySecond = await second.VerifyAsync(user, password, cancellation).ConfigureAwait(false);
-        return isAcceptedByFirst || isAcceptedBySecond;
+        var ofFirst = await first.VerifyAsync(user, password, cancellation).ConfigureAwait(false);
+        var ofSecond = await second.VerifyAsync(user, password, cancellation).ConfigureAwait(false);
+        return ofFirst ?? ofSecond;
     }
 }
 
@@ -34,10 +35,17 @@ public sealed class CombinedPasswords(IPasswords first, IPasswords second) : IPa
 /// </summary>
 public sealed class OwnOrDirectoryPasswords(Func<string, bool> isOwn, IPasswords own, IPasswords directory) : IPasswords
 {
-    public ValueTask<bool> VerifyAsync(string user, string password, CancellationToken cancellation = default)
+    public async ValueTask<SessionCredential?> VerifyAsync(
+        string user, string password, CancellationToken cancellation = default)
     {
-        var source = isOwn(user) ? own : directory;
-        return source.VerifyAsync(user, password, cancellation);
+        if (isOwn(user))
+        {
+            return await own.VerifyAsync(user, password, cancellation).ConfigureAwait(false);
+        }
+
+        // The directory's account loses its sessions when the cluster takes the name for a user of its own.
+        var credential = await directory.VerifyAsync(user, password, cancellation).ConfigureAwait(false);
+        return credential?.And(new SessionCredential(() => !isOwn(user)));
     }
 }
 
@@ -51,14 +59,14 @@ public sealed class ConfiguredPasswords : IPasswords
     public ConfiguredPasswords(IEnumerable<KeyValuePair<string, string>> passwords) =>
         _digests = passwords.ToDictionary(user => user.Key, user => ComputeDigest(user.Value), StringComparer.Ordinal);
 
-    public ValueTask<bool> VerifyAsync(string user, string password, CancellationToken cancellation = default)
+    public ValueTask<SessionCredential?> VerifyAsync(
+        string user, string password, CancellationToken cancellation = default)
     {
         // Compare digests of equal length, so that timing reveals neither the password's length nor whether the user
         // exists.
         var userExists = _digests.TryGetValue(user, out var expected);
-        return new(
-            CryptographicOperations.FixedTimeEquals(ComputeDigest(password), expected ?? _unknownUserDigest)
-                && userExists);
+        var matches = CryptographicOperations.FixedTimeEquals(ComputeDigest(password), expected ?? _unknownUserDigest);
+        return new(matches && userExists ? SessionCredential.Permanent : null);
     }
 
     private byte[] ComputeDigest(string password) => HMACSHA256.HashData(_key, Encoding.UTF8.GetBytes(password));

@@ -69,13 +69,12 @@ public sealed class PlainMechanism(IPasswords passwords, ServiceLogins? services
                 return AuthenticationErrors.ImpersonationDenied(user, actAs);
             }
 
-            if (!await passwords.VerifyAsync(user, password, cancellation).ConfigureAwait(false))
+            if (await passwords.VerifyAsync(user, password, cancellation).ConfigureAwait(false) is not { } credential)
             {
                 return AuthenticationErrors.WrongCredentials(user);
             }
 
-            return services.Accept(user, actAs, origin)
-                .AttachRecheck(recheckCancellation => passwords.VerifyAsync(user, password, recheckCancellation));
+            return services.Accept(user, actAs, origin).AttachCredential(credential);
         }
     }
 }

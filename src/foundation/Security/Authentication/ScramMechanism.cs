@@ -18,8 +18,17 @@ public sealed class ScramMechanism(ScramUsers users, ServiceLogins? services = n
 {
     public string Name => users.Hash.MechanismName();
 
+    /// <summary>
+    /// Whether a user's credential is the one that running nodes log in with. Their sessions outlast its replacement,
+    /// because a node cannot log in again until it restarts with the new password. Called at most once for a session.
+    /// </summary>
+    public Func<string, ScramCredential, bool>? IsNodeLogin { get; init; }
+
     public IExchange Begin(ClientOrigin origin) =>
-        new Exchange(users, services ?? ServiceLogins.None, tokens, origin, CreateNonce());
+        new Exchange(users, services ?? ServiceLogins.None, tokens, origin, CreateNonce())
+        {
+            IsNodeLogin = IsNodeLogin,
+        };
 
     /// <summary>
     /// Begins a login for a protocol that names the user beforehand, as PostgreSQL's does. The client can act as no
@@ -47,6 +56,8 @@ public sealed class ScramMechanism(ScramUsers users, ServiceLogins? services = n
         private bool _userExists;
         private bool _isFinished;
         private string _serverFirst = "";
+
+        public Func<string, ScramCredential, bool>? IsNodeLogin { get; init; }
 
         public ValueTask<ExchangeStep> NextAsync(ReadOnlyMemory<byte> message, CancellationToken cancellation)
         {
@@ -149,13 +160,13 @@ public sealed class ScramMechanism(ScramUsers users, ServiceLogins? services = n
 
             var serverFinal = Encoding.UTF8.GetBytes("v=" + Convert.ToBase64String(serverSignature));
             return services.Accept(first.User, first.ActAs, origin, serverFinal)
-                .AttachRecheck(_ => new(HasSameCredential(first.User)));
+                .AttachCredential(WatchCredential(first.User, _credential));
         }
 
-        private bool HasSameCredential(string name)
+        private SessionCredential WatchCredential(string name, ScramCredential credential)
         {
-            var (current, exists) = users.Find(name);
-            return exists && current == _credential;
+            var isNodeLogin = new Lazy<bool>(() => IsNodeLogin?.Invoke(name, credential) == true);
+            return new SessionCredential(() => users.IsCurrent(name, credential) || isNodeLogin.Value);
         }
     }
 }

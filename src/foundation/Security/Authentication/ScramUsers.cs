@@ -35,6 +35,9 @@ public sealed class ScramUsers(ScramHash hash, IScramCredentials credentials)
         return credentials.Find(user) is { } known ? (known, true) : (decoy, false);
     }
 
+    /// <summary>Whether the user still has this credential. Setting the same password again replaces it.</summary>
+    internal bool IsCurrent(string user, ScramCredential credential) => credentials.Find(user) == credential;
+
     private ScramCredential CreateDecoyCredential(string user)
     {
         var template = credentials.First;
@@ -54,17 +57,23 @@ public sealed class ScramPasswords(IEnumerable<ScramUsers> users) : IPasswords
 {
     private readonly ScramUsers[] _users = [.. users];
 
-    public ValueTask<bool> VerifyAsync(string user, string password, CancellationToken cancellation = default)
+    public ValueTask<SessionCredential?> VerifyAsync(
+        string user, string password, CancellationToken cancellation = default)
     {
         // A user may have one credential per hash, with different passwords. All are tried, so that timing does not
         // reveal which exist.
-        var isCorrect = false;
+        var matches = new List<(ScramUsers Users, ScramCredential Credential)>();
         foreach (var scramUsers in _users)
         {
             var (credential, exists) = scramUsers.Find(user);
-            isCorrect |= credential.IsOf(scramUsers.Hash, password) && exists;
+            if (credential.IsOf(scramUsers.Hash, password) && exists)
+            {
+                matches.Add((scramUsers, credential));
+            }
         }
 
-        return new(isCorrect);
+        return new(matches.Count > 0 ? new SessionCredential(IsAnyCurrent) : null);
+
+        bool IsAnyCurrent() => matches.Exists(match => match.Users.IsCurrent(user, match.Credential));
     }
 }

@@ -72,7 +72,7 @@ internal sealed class SecuritySetup : ICheck
         {
             yield return (
                 Danger.Notice,
-                "These super users, or users with Alter on the cluster, have no password in the cluster, so an account "
+                "These users with Alter on the cluster have no password in the cluster, so an account "
                     + "of that name at the identity provider or in LDAP may do everything: "
                     + $"{Checks.Names(gaps.ExternalSuperUsers)}.",
                 "If that is not intended, reserve the name: milena user set NAME");

@@ -123,34 +123,41 @@ public class SaslLoginTests : SocketTest
         await _logs.WhenLoggedAsync("its session has expired");
     }
 
-    /// <remarks>Otherwise a request that is under way could escape the check by a login with a token.</remarks>
     [Fact]
-    public async Task Only_another_password_replaces_the_password_that_a_connection_rechecks()
+    public async Task A_silent_connection_ends_with_its_password_or_token_and_others_stay()
     {
-        var session = TimeSpan.FromMinutes(1);
         var passwords = new ChangeablePassword { Current = "old" };
-        var settings = new LoginSettings(
-            [new(new PlainMechanism(passwords), session), new(new PasswordlessMechanism(), session)])
-        {
-            RechecksPasswords = true,
-        };
-        await using var server = await StartServerAsync(new NetworkSettings { Login = settings }, logs: _logs);
-        using var client = server.Connect();
-        await LogInAsync(client, 1, "alice", "old");
-        client.Send(ApiKey.Metadata, MetadataVersion, 3, AnyRequest);
-        await server.Dispatcher.WaitForRequestsAsync(1);
-        var login = server.Dispatcher[3].Context.Connection.Login!;
-        server.Dispatcher.Respond(3, new MetadataResponse());
-        Assert.Equal(3, await client.ReadCorrelationIdAsync());
-        Assert.True(await login.IsPasswordValidAsync());
+        await using var server = await StartServerAsync(
+            time => new NetworkSettings
+            {
+                Login = new([new(new PlainMechanism(passwords), default), new(new TokenMechanism(time), default)]),
+                MaxIdle = Timeout.InfiniteTimeSpan,
+            },
+            _logs);
+        using var withOld = server.Connect();
+        using var withNew = server.Connect();
+        using var withToken = server.Connect();
+        await LogInAsync(withOld, 1, "alice", "old");
+        await AuthenticateAsync(withToken, 1, TokenMechanism.MechanismName, message: []);
 
         passwords.Current = "new";
-        var passwordless = await AuthenticateAsync(client, 4, PasswordlessMechanism.MechanismName, message: []);
-        Assert.Equal(ErrorCode.None, passwordless.ErrorCode);
-        Assert.False(await login.IsPasswordValidAsync());
+        await LogInAsync(withNew, 1, "alice", "new");
+        server.Time.Advance(TimeSpan.FromSeconds(1));
+        server.Time.Advance(TimeSpan.FromSeconds(2));
+        await withOld.AssertClosedAsync("a changed password");
+        await _logs.WhenLoggedAsync("is no longer valid");
+        await AssertOpenAsync(withToken);
 
-        await LogInAsync(client, 6, "alice", "new");
-        Assert.True(await login.IsPasswordValidAsync());
+        server.Time.Advance(TokenMechanism.Lifetime);
+        server.Time.Advance(TimeSpan.FromSeconds(2));
+        await withToken.AssertClosedAsync("an expired token");
+        await AssertOpenAsync(withNew);
+
+        static async Task AssertOpenAsync(RawClient client)
+        {
+            client.Send(ApiKey.ApiVersions, 3, 9, BrokerVersions.Request());
+            Assert.Equal(9, await client.ReadCorrelationIdAsync());
+        }
     }
 
     [Fact]
@@ -250,29 +257,36 @@ public class SaslLoginTests : SocketTest
 
         public int Count => Volatile.Read(ref _count);
 
-        public ValueTask<bool> VerifyAsync(string user, string password, CancellationToken cancellation = default) =>
-            new(Interlocked.Increment(ref _count) < 0);
+        public ValueTask<SessionCredential?> VerifyAsync(
+            string user, string password, CancellationToken cancellation = default)
+        {
+            Interlocked.Increment(ref _count);
+            return default;
+        }
     }
 
     private sealed class ChangeablePassword : IPasswords
     {
         public required string Current { get; set; }
 
-        public ValueTask<bool> VerifyAsync(string user, string password, CancellationToken cancellation = default) =>
-            new(password == Current);
+        public ValueTask<SessionCredential?> VerifyAsync(
+            string user, string password, CancellationToken cancellation = default) =>
+            new(password == Current ? new SessionCredential(() => password == Current) : null);
     }
 
-    /// <summary>Accepts every client as alice.</summary>
-    private sealed class PasswordlessMechanism : IMechanism, IExchange
+    /// <summary>Accepts every client as alice, for a limited time.</summary>
+    private sealed class TokenMechanism(TimeProvider time) : IMechanism, IExchange
     {
         public const string MechanismName = "TOKEN";
+
+        public static readonly TimeSpan Lifetime = TimeSpan.FromMinutes(1);
 
         public string Name => MechanismName;
 
         public IExchange Begin(ClientOrigin origin) => this;
 
         public ValueTask<ExchangeStep> NextAsync(ReadOnlyMemory<byte> message, CancellationToken cancellation) =>
-            new(new ExchangeStep.Accepted(Principal.User("alice")));
+            new(new ExchangeStep.Accepted(Principal.User("alice"), ValidUntil: time.GetUtcNow() + Lifetime));
     }
 
     private async Task<Server> StartAsync(TimeSpan session = default, TimeSpan? delay = null)

@@ -132,6 +132,44 @@ public class TlsTests : SocketTest, IDisposable
         Assert.Contains("is revoked", error.Message, StringComparison.Ordinal);
     }
 
+    [Theory]
+    [InlineData("revoked")]
+    [InlineData("dropped")]
+    public async Task An_open_connection_ends_with_its_certificate_and_others_stay(string ending)
+    {
+        using var other = new TestCertificates("Another CA");
+        var ownAuthority = await File.ReadAllTextAsync(_certificates.Authority);
+        await File.AppendAllTextAsync(_certificates.Authority, $"\n{await File.ReadAllTextAsync(other.Authority)}");
+        await using var server = await StartAsync(ClientCertificates.Required);
+        var issuer = ending == "dropped" ? other : _certificates;
+        var file = issuer.IssueFile("alice.pem", "CN=alice");
+        using var alice = await server.ConnectAsync(TrustTestAuthority with { KeyStoreFile = file });
+        using var bob = await server.ConnectAsync(
+            TrustTestAuthority with { KeyStoreFile = _certificates.IssueFile("bob.pem", "CN=bob") });
+        await AssertOpenAsync(alice);
+        await AssertOpenAsync(bob);
+
+        if (ending == "revoked")
+        {
+            Revoke(file);
+        }
+        else
+        {
+            await File.WriteAllTextAsync(_certificates.Authority, ownAuthority);
+        }
+
+        server.Time.Advance(TimeSpan.FromSeconds(1));
+        server.Time.Advance(TimeSpan.FromSeconds(2));
+        await alice.AssertClosedAsync($"a certificate that is {ending}");
+        await AssertOpenAsync(bob);
+
+        static async Task AssertOpenAsync(RawClient client)
+        {
+            client.Send(ApiKey.ApiVersions, 3, 1, BrokerVersions.Request());
+            Assert.Equal(1, await client.ReadCorrelationIdAsync());
+        }
+    }
+
     [Fact]
     public void A_damaged_revocation_list_is_reported_and_the_store_stays_usable()
     {

@@ -44,7 +44,7 @@ internal sealed class CredentialSteps(SecuredSite site, SiteHealth health, Stead
         ReconnectNode(site.Nodes[0]);
     }
 
-    /// <summary>Open connections outlive their credentials, so only a restart shows that the new ones work.</summary>
+    /// <summary>Connections between the cluster ports stay, so only a restart shows that new ones work.</summary>
     private static void ReconnectNode(SecuredNode node) => node.Restart();
 
     private void TakePasswordStep(string step)

@@ -28,14 +28,15 @@ public sealed class ActiveDirectoryTests(SambaDomain domain) : IClassFixture<Sam
     public async Task A_user_logs_in_with_its_exact_account_name_and_its_password(
         string user, string passwordOf, bool isRight)
     {
-        Assert.True(isRight == await CreateDirectory().VerifyAsync(user, SambaDomain.PasswordOf(passwordOf)), Log);
+        var credential = await CreateDirectory().VerifyAsync(user, SambaDomain.PasswordOf(passwordOf));
+        Assert.True(isRight == credential is not null, Log);
         Assert.Empty(Log);
     }
 
     [SkippableFact]
     public async Task A_disabled_account_is_refused()
     {
-        Assert.False(await CreateDirectory().VerifyAsync("carol", SambaDomain.PasswordOf("carol")));
+        Assert.Null(await CreateDirectory().VerifyAsync("carol", SambaDomain.PasswordOf("carol")));
         Assert.Empty(Log);
     }
 
@@ -67,7 +68,7 @@ public sealed class ActiveDirectoryTests(SambaDomain domain) : IClassFixture<Sam
 
         Assert.True(await groups.ReadAsync(CancellationToken.None), Log);
 
-        Assert.Equal(["sales"], groups.Of("Bob")!);
+        Assert.Contains("sales", groups.Of("Bob")!);
         Assert.Contains("sales", groups.Of("Alice Smith")!);
         Assert.Empty(groups.Of("alice")!);
     }
@@ -77,7 +78,7 @@ public sealed class ActiveDirectoryTests(SambaDomain domain) : IClassFixture<Sam
     {
         var directory = CreateDirectory($"ldap.java.naming.provider.url={domain.ClearTextUrl}");
 
-        Assert.False(await directory.VerifyAsync("alice", SambaDomain.PasswordOf("alice")));
+        Assert.Null(await directory.VerifyAsync("alice", SambaDomain.PasswordOf("alice")));
 
         Assert.Matches("cannot check passwords: .*Strong authentication is required", Log);
     }

@@ -84,7 +84,7 @@ public sealed class ClientIdentityTests : IDisposable
     }
 
     [Fact]
-    public async Task Services_of_a_node_find_each_other_after_its_certificate_was_renewed()
+    public async Task Services_find_each_other_after_a_renewal_and_a_revoked_client_is_refused()
     {
         await using var cluster = new InProcessCluster(1) { Modules = NodeModules.All };
         var node = await cluster.StartAsync(1, join: "", more:
@@ -105,6 +105,22 @@ public sealed class ClientIdentityTests : IDisposable
             () => "SQL has started, and shows the new certificate");
         // This statement makes the SQL service call the Connect service for the first time.
         Assert.Equal(HttpStatusCode.OK, ExecuteStatement("SHOW CONNECTORS;").Status);
+
+        // A revocation reaches a connection that is kept alive. A new connection would fail in its handshake.
+        using var keptHandler = new SocketsHttpHandler { PooledConnectionIdleTimeout = Timeout.InfiniteTimeSpan };
+        keptHandler.SslOptions.RemoteCertificateValidationCallback = (_, served, _, _) => served is not null;
+        keptHandler.SslOptions.ClientCertificates = [certificate];
+        using var kept = new HttpClient(keptHandler) { Timeout = Wait.Timeout };
+        Assert.Equal(HttpStatusCode.OK, await GetInfoAsync());
+        await File.AppendAllTextAsync(_clientCertificates.Authority, $"\n{_clientCertificates.Revoke(certificate)}\n");
+        await Wait.UntilAsync(async () => await GetInfoAsync() == HttpStatusCode.Unauthorized, () => "the revocation");
+        await Assert.ThrowsAsync<HttpRequestException>(GetInfoAsync);
+
+        async Task<HttpStatusCode> GetInfoAsync()
+        {
+            using var response = await kept.GetAsync(new Uri(node.AddressOf(SqlModule.Port)!, "/info"));
+            return response.StatusCode;
+        }
 
         (HttpStatusCode Status, string? Served) ExecuteStatement(string statement)
         {

@@ -50,6 +50,27 @@ public sealed class CredentialChangeTests
         await client.SendAsync("orders", "b", "kept", partition: 1).AsTask().InTime();
         Assert.Empty(ReadStatus(first).Trust!.Chain.Intersect(oldChain));
         Assert.False(first.Ended.IsCompleted);
+
+        // The next change of the password closes the connections with the old one, and the followers log in again.
+        var lines = await File.ReadAllLinesAsync(files.PathOf("node-1.properties"));
+        var oldLogin = NodePassword.Parse(lines.Single(line => line.Contains("jaas", StringComparison.Ordinal)))!;
+        var ofNode = new SaslOptions { Mechanism = "PLAIN", User = oldLogin.User, Password = oldLogin.Password };
+        await using var transport = RemotingTransport.WithTls(
+            files.Admin with { Sasl = ofNode },
+            settings: new() { OpenTimeout = Wait.Timeout, MaxSilence = Wait.Timeout });
+        await using var stolen = await transport.ConnectAsync(
+            "127.0.0.1", cluster.ClusterPortOf(1), "test", Wait.Timeout, CancellationToken.None);
+        foreach (var step in new[] { "accept", "use", "drop" })
+        {
+            await files.RunAsync(new SecureChangePasswordCommand(), "--step", step);
+            var expected = step == "drop" ? null : step;
+            await Wait.UntilAsync(() => ReadStatus(first).PasswordStep == expected);
+            await Wait.UntilAsync(() => ReadStatus(cluster[2]).PasswordStep == expected);
+        }
+
+        await Wait.UntilAsync(() => stolen.IsClosed);
+        await client.SendAsync("orders", "a", "later", partition: 0).AsTask().InTime();
+        await client.SendAsync("orders", "b", "later", partition: 1).AsTask().InTime();
     }
 
     [Fact]

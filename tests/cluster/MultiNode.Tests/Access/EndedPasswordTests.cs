@@ -8,7 +8,7 @@ using Milena.Wire;
 
 namespace Milena.MultiNode.Tests.Access;
 
-/// <summary>Whether a connection that has outlived its password can get the secret of a delegation token.</summary>
+/// <summary>What happens to a connection when its password or delegation token ends.</summary>
 [Trait("Set", "Full")]
 public sealed class EndedPasswordTests
 {
@@ -17,7 +17,7 @@ public sealed class EndedPasswordTests
 
     private static readonly string[] Mechanisms = [Scram, "PLAIN"];
 
-    private static readonly string[] LenientSettings =
+    private static readonly string[] Settings =
     [
         "--set", "authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer",
         "--set", "super.users=User:admin",
@@ -27,16 +27,10 @@ public sealed class EndedPasswordTests
         "--set", $"milena.add-scram={Scram}=[name=admin,password={Password}]",
         "--set", $"sasl.jaas.config=Module required username=admin password={Password};",
         "--set", "delegation.token.secret.key=of all brokers",
-    ];
-
-    private static readonly string[] StrictSettings =
-    [
-        .. LenientSettings,
-        "--set", "milena.security.strict=true",
         "--set", "milena.http.authentication=basic",
     ];
 
-    private static readonly Func<WireClient, ErrorCode>[] SecretRequests = [CreateToken, ListTokens];
+    private static readonly Func<WireClient, ErrorCode?>[] SecretRequests = [CreateToken, ListTokens];
 
     private enum Ending
     {
@@ -46,10 +40,11 @@ public sealed class EndedPasswordTests
     }
 
     [Fact]
-    public async Task With_the_strict_rules_a_connection_gets_no_secret_after_its_password_has_ended()
+    public async Task A_connection_gets_no_secret_after_its_password_has_ended_and_is_closed()
     {
-        await using var cluster = await InProcessCluster.StartedAsync(1, StrictSettings);
+        await using var cluster = await InProcessCluster.StartedAsync(1, Settings);
         await using var admin = ConnectAdmin(cluster);
+        var silentConnections = new List<WireClient>();
         var cases =
             from mechanism in Mechanisms
             from ending in Enum.GetValues<Ending>()
@@ -59,20 +54,35 @@ public sealed class EndedPasswordTests
         {
             var user = $"{mechanism}-{ending}-{requestSecret.Method.Name}";
             await SetPasswordAsync(admin, user, Password);
-            using var connection = await LogInAsync(cluster[1], user, mechanism);
+            silentConnections.Add(await LogInAsync(cluster[1], CreateLogin(user, mechanism)));
+            using var connection = await LogInAsync(cluster[1], CreateLogin(user, mechanism));
             Assert.Equal((user, ErrorCode.None), (user, requestSecret(connection)));
 
             await EndPasswordAsync(admin, user, ending);
 
-            Assert.Equal((user, ErrorCode.DelegationTokenRequestNotAllowed), (user, requestSecret(connection)));
+            Assert.Equal((user, true), (user, IsRefused(connection, requestSecret)));
+        }
+
+        var token = await admin.Admin.CreateDelegationTokenAsync();
+        var tokenLogin = CreateLogin(token.Id, Scram) with
+        {
+            Password = Convert.ToBase64String(token.Hmac.Span),
+            IsDelegationToken = true,
+        };
+        silentConnections.Add(await LogInAsync(cluster[1], tokenLogin));
+        await admin.Admin.ExpireDelegationTokenAsync(token.Hmac);
+        foreach (var connection in silentConnections)
+        {
+            await UntilClosedAsync(connection);
+            connection.Dispose();
         }
     }
 
     [Fact]
-    public async Task No_token_survives_a_deletion_that_races_with_its_creation()
+    public async Task No_token_survives_a_racing_deletion_and_the_brokers_own_login_outlasts_a_new_password()
     {
         const int Rounds = 20;
-        await using var cluster = await InProcessCluster.StartedAsync(2, StrictSettings);
+        await using var cluster = await InProcessCluster.StartedAsync(2, Settings);
         await using var admin = ConnectAdmin(cluster);
         MilenaNode[] nodes = [cluster[1], cluster[2]];
         for (var round = 0; round < Rounds; round++)
@@ -80,48 +90,23 @@ public sealed class EndedPasswordTests
             var user = $"user-{round}";
             await SetPasswordAsync(admin, user, Password);
             await Task.WhenAll(nodes.Select(node => node.WhenAsync(image => image.Access.Users.ContainsKey(user))));
-            using var first = await LogInAsync(nodes[0], user, Scram);
-            using var second = await LogInAsync(nodes[1], user, Scram);
+            using var first = await LogInAsync(nodes[0], CreateLogin(user, Scram));
+            using var second = await LogInAsync(nodes[1], CreateLogin(user, Scram));
             var creating = Task.WhenAll(CreateTokensUntilRefusedAsync(first), CreateTokensUntilRefusedAsync(second));
             await nodes[0].WhenAsync(image => !image.Access.Tokens.IsEmpty);
 
             await EndPasswordAsync(admin, user, Ending.Deleted);
 
-            Assert.All(
-                await creating.WaitAsync(Wait.Token()),
-                error => Assert.Equal(ErrorCode.DelegationTokenRequestNotAllowed, error));
+            await creating.WaitAsync(Wait.Token());
             await Task.WhenAll(nodes.Select(node => node.WhenAsync(image => image.Access.Tokens.IsEmpty)));
         }
-    }
 
-    [Fact]
-    public async Task A_client_logs_in_again_after_its_password_was_set_to_the_same_text()
-    {
-        await using var cluster = await InProcessCluster.StartedAsync(1, StrictSettings);
-        await using var admin = ConnectAdmin(cluster);
-        await SetPasswordAsync(admin, "alice", Password);
-        await using var alice = Connect(cluster, "alice");
-        await alice.Admin.CreateDelegationTokenAsync();
-
-        // The new salt hides from the broker that the password is the same.
-        await SetPasswordAsync(admin, "alice", Password);
-
-        var refusal = await Assert.ThrowsAsync<ClientException>(() => alice.Admin.CreateDelegationTokenAsync());
-        Assert.Equal(ErrorCode.DelegationTokenRequestNotAllowed, refusal.Code);
-        Assert.Equal("User:alice", (await alice.Admin.CreateDelegationTokenAsync()).Owner);
-    }
-
-    [Fact]
-    public async Task Without_the_strict_rules_a_connection_creates_tokens_after_its_password_has_changed()
-    {
-        await using var cluster = await InProcessCluster.StartedAsync(1, LenientSettings);
-        await using var admin = ConnectAdmin(cluster);
-        await SetPasswordAsync(admin, "alice", Password);
-        using var connection = await LogInAsync(cluster[1], "alice", Scram);
-
-        await EndPasswordAsync(admin, "alice", Ending.Changed);
-
-        Assert.Equal(ErrorCode.None, CreateToken(connection));
+        // The brokers log in as admin, and could not do so again before they restart with the new password.
+        using var ofBroker = await LogInAsync(nodes[0], CreateLogin("admin", Scram));
+        using var ofClient = await LogInAsync(nodes[0], CreateLogin("admin", "PLAIN"));
+        await SetPasswordAsync(admin, "admin", "another password");
+        await UntilClosedAsync(ofClient);
+        Assert.Equal(ErrorCode.None, ListTokens(ofBroker));
     }
 
     private static async Task EndPasswordAsync(MilenaClient admin, string user, Ending ending)
@@ -141,31 +126,52 @@ public sealed class EndedPasswordTests
         admin.Admin.SetScramPasswordAsync(user, password, ScramMechanism.Sha512);
 
     /// <remarks>The client blocks while it waits for a response, so it gets a thread of its own.</remarks>
-    private static Task<ErrorCode> CreateTokensUntilRefusedAsync(WireClient connection) => Task.Factory.StartNew(
+    private static Task CreateTokensUntilRefusedAsync(WireClient connection) => Task.Factory.StartNew(
         () =>
         {
-            ErrorCode error;
+            bool isRefused;
             do
             {
-                error = CreateToken(connection);
+                isRefused = IsRefused(connection, CreateToken);
             }
-            while (error == ErrorCode.None);
-            return error;
+            while (!isRefused);
         },
         CancellationToken.None,
         TaskCreationOptions.LongRunning,
         TaskScheduler.Default);
 
-    private static ErrorCode CreateToken(WireClient connection)
+    /// <summary>On a slow machine, the broker closes the connection before it refuses a request.</summary>
+    private static bool IsRefused(WireClient connection, Func<WireClient, ErrorCode?> request)
     {
-        var request = new CreateDelegationTokenRequest { OwnerPrincipalType = null, OwnerPrincipalName = null };
-        return ((CreateDelegationTokenResponse)connection.Ask(ApiKey.CreateDelegationToken, 3, request)!).ErrorCode;
+        try
+        {
+            var error = request(connection);
+            Assert.True(error is null or ErrorCode.None or ErrorCode.DelegationTokenRequestNotAllowed, $"{error}");
+            return error != ErrorCode.None;
+        }
+        catch (IOException)
+        {
+            return true;
+        }
     }
 
-    private static ErrorCode ListTokens(WireClient connection)
+    private static Task UntilClosedAsync(WireClient connection) =>
+        Wait.UntilAsync(() => IsRefused(connection, ListVersions), () => "the connection is closed");
+
+    private static ErrorCode? ListVersions(WireClient connection) =>
+        (connection.Ask(ApiKey.ApiVersions, 0, new ApiVersionsRequest()) as ApiVersionsResponse)?.ErrorCode;
+
+    private static ErrorCode? CreateToken(WireClient connection)
+    {
+        var request = new CreateDelegationTokenRequest { OwnerPrincipalType = null, OwnerPrincipalName = null };
+        return (connection.Ask(ApiKey.CreateDelegationToken, 3, request) as CreateDelegationTokenResponse)?.ErrorCode;
+    }
+
+    private static ErrorCode? ListTokens(WireClient connection)
     {
         var request = new DescribeDelegationTokenRequest { Owners = null };
-        return ((DescribeDelegationTokenResponse)connection.Ask(ApiKey.DescribeDelegationToken, 3, request)!).ErrorCode;
+        var response = connection.Ask(ApiKey.DescribeDelegationToken, 3, request);
+        return (response as DescribeDelegationTokenResponse)?.ErrorCode;
     }
 
     private static MilenaClient ConnectAdmin(InProcessCluster cluster) => Connect(cluster, "admin");
@@ -176,13 +182,11 @@ public sealed class EndedPasswordTests
     private static SaslOptions CreateLogin(string user, string mechanism) =>
         new() { Mechanism = mechanism, User = user, Password = Password };
 
-    private static async Task<WireClient> LogInAsync(MilenaNode node, string user, string mechanism)
+    private static async Task<WireClient> LogInAsync(MilenaNode node, SaslOptions login)
     {
         var connection = new WireClient("127.0.0.1", node.Bound[0].Port, Wait.Timeout);
         await SaslClient.LogInAsync(
-            CreateLogin(user, mechanism),
-            (step, message) => Task.FromResult(connection.Ask(step, 1, message)!),
-            CancellationToken.None);
+            login, (step, message) => Task.FromResult(connection.Ask(step, 1, message)!), CancellationToken.None);
         return connection;
     }
 }

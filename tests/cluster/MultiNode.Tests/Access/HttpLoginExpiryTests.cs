@@ -26,7 +26,6 @@ public sealed class HttpLoginExpiryTests
         [
             "--rest-listen", "127.0.0.1:0", "--sql-listen", "127.0.0.1:0", "--console-listen", "127.0.0.1:0",
             "--set", "milena.http.authentication=basic",
-            "--set", "connections.max.reauth.ms=300",
             "--set", $"ksql.server.command.response.timeout.ms={Wait.Timeout.TotalMilliseconds}",
         ]);
         await using var client = node.CreateClient();

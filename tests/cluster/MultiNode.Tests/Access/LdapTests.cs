@@ -39,7 +39,7 @@ public sealed class LdapTests(OpenLdap ldap) : IClassFixture<OpenLdap>, IDisposa
     [InlineData("alice)(", "alice-päss", false)]
     public async Task A_user_logs_in_with_its_exact_name_and_its_password(string user, string password, bool isRight)
     {
-        Assert.Equal(isRight, await CreateDirectory().VerifyAsync(user, password));
+        Assert.Equal(isRight, await CreateDirectory().VerifyAsync(user, password) is not null);
         Assert.DoesNotContain(
             _logs.Messages, message => message.Contains("cannot check passwords", StringComparison.Ordinal));
     }
@@ -59,9 +59,31 @@ public sealed class LdapTests(OpenLdap ldap) : IClassFixture<OpenLdap>, IDisposa
         Assert.Equal(["ops", "sales"], directory.Groups.Of("alice")!.Order(StringComparer.Ordinal));
         Assert.Equal(["sales"], directory.Groups.Of("smith, j(*)")!);
         Assert.Empty(directory.Groups.Of("carol")!);
-        Assert.Equal(
-            (true, false),
-            (await directory.VerifyAsync("bob", "bob-päss"), await directory.VerifyAsync("bob", "wrong")));
+        Assert.NotNull(await directory.VerifyAsync("bob", "bob-päss"));
+        Assert.Null(await directory.VerifyAsync("bob", "wrong"));
+    }
+
+    [SkippableFact]
+    public async Task Members_match_as_the_directory_compares_them_and_a_second_name_escapes_no_group()
+    {
+        Skip.IfNot(OpenLdap.IsInstalled, SkipReason);
+        using var server = new OpenLdap();
+        server.Start(("guests", ["ALICE", "Smith,  J(*)", "bob"]));
+        var directory = CreateDirectory($"ldap.java.naming.provider.url={server.Url}");
+        Assert.True(await directory.Groups!.ReadAsync(CancellationToken.None));
+
+        Assert.Equal(["guests"], directory.Groups.Of("alice")!);
+        Assert.Equal(["guests"], directory.Groups.Of("smith, j(*)")!);
+        Assert.Null(await directory.VerifyAsync(OpenLdap.SecondNameOf("bob"), "bob-päss"));
+        Assert.NotNull(await directory.VerifyAsync(OpenLdap.SecondNameOf("reader"), "reader-päss"));
+
+        // A session ends when the directory no longer accepts its login.
+        var credential = await directory.VerifyAsync(OpenLdap.SecondNameOf("admin"), "admin-päss");
+        Assert.True(credential?.IsValid);
+        server.Start(("guests", ["admin"]));
+        Assert.True(await directory.Groups.ReadAsync(CancellationToken.None));
+        _time.Advance(TimeSpan.FromMinutes(1));
+        await Wait.UntilAsync(() => !credential!.IsValid);
     }
 
     [SkippableTheory]
@@ -81,11 +103,11 @@ public sealed class LdapTests(OpenLdap ldap) : IClassFixture<OpenLdap>, IDisposa
     public async Task A_server_with_tls_gets_a_password_only_if_it_is_trusted()
     {
         var url = $"ldap.java.naming.provider.url={ldap.TlsUrl}";
-        Assert.True(
+        Assert.NotNull(
             await CreateDirectory(url, $"ldap.ssl.truststore.location={ldap.Certificates.Authority}")
                 .VerifyAsync("bob", "bob-päss"));
         using var unrelatedCertificates = new TestCertificates("Another CA");
-        Assert.False(
+        Assert.Null(
             await CreateDirectory(url, $"ldap.ssl.truststore.location={unrelatedCertificates.Authority}")
                 .VerifyAsync("bob", "bob-päss"));
         Assert.Contains("the server is not trusted", string.Join('\n', _logs.Messages), StringComparison.Ordinal);
@@ -98,27 +120,37 @@ public sealed class LdapTests(OpenLdap ldap) : IClassFixture<OpenLdap>, IDisposa
         silent.Start();
         var waiting = CreateDirectory(
             $"ldap.java.naming.provider.url=ldap://{silent.LocalEndpoint}", "ldap.com.sun.jndi.ldap.read.timeout=300");
-        Assert.False(await waiting.VerifyAsync("bob", "bob-päss").AsTask().InTime());
+        Assert.Null(await waiting.VerifyAsync("bob", "bob-päss").AsTask().InTime());
         Assert.Contains("does not respond in time", string.Join('\n', _logs.Messages), StringComparison.Ordinal);
         var second = CreateDirectory($"ldap.java.naming.provider.url=ldap://127.0.0.1:{FreePorts.One()} {ldap.Url}");
-        Assert.True(await second.VerifyAsync("bob", "bob-päss"));
+        Assert.NotNull(await second.VerifyAsync("bob", "bob-päss"));
     }
 
     [SkippableFact]
-    public async Task Cached_groups_remain_valid_until_the_retry_timeout_while_the_directory_is_down()
+    public async Task While_the_directory_is_down_groups_grant_for_five_minutes_and_deny_for_a_day()
     {
         using var server = new OpenLdap();
-        var groups =
-            CreateDirectory($"ldap.java.naming.provider.url={server.Url}", "ldap.retry.timeout.ms=60000").Groups!;
+        var directory = CreateDirectory($"ldap.java.naming.provider.url={server.Url}");
+        var groups = directory.Groups!;
+        var credential = (await directory.VerifyAsync("bob", "bob-päss"))!;
         Assert.True(await groups.ReadAsync(CancellationToken.None));
         Assert.Null(groups.FindProblem());
         server.Stop();
         Assert.False(await groups.ReadAsync(CancellationToken.None));
         Assert.Contains("The groups from before count", groups.FindProblem(), StringComparison.Ordinal);
-        _time.Advance(TimeSpan.FromSeconds(59));
+        _time.Advance(TimeSpan.FromSeconds(299));
         Assert.False(await groups.ReadAsync(CancellationToken.None));
-        Assert.Contains("guests", groups.Of("bob")!);
+        Assert.False(groups.IsOutdated);
         _time.Advance(TimeSpan.FromSeconds(1));
+        Assert.True(groups.IsOutdated);
+        Assert.Contains("guests", groups.Of("bob")!);
+
+        // The outage ends no session.
+        Assert.True(credential.IsValid);
+        await _logs.WhenLoggedAsync("cannot check passwords");
+        Assert.True(credential.IsValid);
+
+        _time.Advance(TimeSpan.FromDays(1));
         Assert.Null(groups.Of("bob"));
         Assert.Contains("No group of it gives a permission", groups.FindProblem(), StringComparison.Ordinal);
 
@@ -173,7 +205,7 @@ public sealed class LdapTests(OpenLdap ldap) : IClassFixture<OpenLdap>, IDisposa
         Assert.Contains(
             "deny Group:guests all", (await ExplainAccessAsync("bob")).Checks[0].Reason, StringComparison.Ordinal);
 
-        // While the directory is down, group membership is unknown, so only super users have access.
+        // While the directory is down, groups grant nothing, and their denials stay.
         server.Stop();
         await UntilVisibilityAsync(alice, sees: false);
         Assert.False(await CanSeeTopicAsync(bob));
@@ -209,7 +241,7 @@ public sealed class LdapTests(OpenLdap ldap) : IClassFixture<OpenLdap>, IDisposa
     }
 
     [SkippableFact]
-    public async Task An_LDAP_account_cannot_log_in_as_a_user_configured_on_another_listener()
+    public async Task An_LDAP_account_logs_in_neither_as_a_configured_user_nor_as_an_unmarked_super_user()
     {
         Skip.IfNot(OpenLdap.IsInstalled, SkipReason);
         await using var cluster = new InProcessCluster(1) { Modules = NodeModules.All };
@@ -223,14 +255,17 @@ public sealed class LdapTests(OpenLdap ldap) : IClassFixture<OpenLdap>, IDisposa
                 "listener.name.plaintext.plain.sasl.jaas.config=PlainLoginModule required user_admin=\"configured\";",
                 "sasl.server.callback.handler.class=io.confluent.security.auth.provider.ldap.LdapAuthenticateCallbackHandler",
                 "milena.http.authentication=basic",
-                "super.users=User:ANONYMOUS;User:admin"),
+                "super.users=User:ANONYMOUS;User:bob;External:alice"),
         ]);
+        await using var client = node.CreateClient();
+        await client.Admin.CreateTopicAsync("orders");
         using var http = new HttpClient { Timeout = Wait.Timeout };
-        var topics = new Uri(node.AddressOf(RestModule.Port)!, "/topics");
+        var topics = new Uri(node.AddressOf(RestModule.Port)!, "/topics/orders/partitions");
 
         await Wait.UntilAsync(
             () => StatusOf(http, topics, "alice:alice-päss") == HttpStatusCode.OK, () => "the proxy serves alice");
         Assert.Equal(HttpStatusCode.Unauthorized, StatusOf(http, topics, "admin:admin-päss"));
+        Assert.Equal(HttpStatusCode.Unauthorized, StatusOf(http, topics, "bob:bob-päss"));
     }
 
     [SkippableTheory]

@@ -47,6 +47,9 @@ public sealed class OpenLdap : IDisposable
         "--set", "authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer",
     ];
 
+    /// <summary>Each entry has this second value of <c>uid</c>, which its distinguished name lacks.</summary>
+    public static string SecondNameOf(string user) => $"{user}-2";
+
     /// <summary>Starts the server again, with these groups.</summary>
     public void Start(params (string Name, string[] Members)[] groups)
     {
@@ -75,7 +78,8 @@ public sealed class OpenLdap : IDisposable
             "dn: ou=users,dc=example\nobjectClass: organizationalUnit\nou: users",
             "dn: ou=groups,dc=example\nobjectClass: organizationalUnit\nou: groups",
             .. Users.Select(
-                user => $"dn: {GetDistinguishedName(user)}\nobjectClass: inetOrgPerson\nuid: {user}\ncn: x\nsn: x\n"
+                user => $"dn: {GetDistinguishedName(user)}\nobjectClass: inetOrgPerson\ncn: x\nsn: x\n"
+                    + $"uid: {user}\nuid: {SecondNameOf(user)}\n"
                     + $"userPassword:: {Convert.ToBase64String(Encoding.UTF8.GetBytes($"{user}-päss"))}"
                     + string.Concat(groups.Where(group => group.Members.Contains(user))
                         .Select(group => $"\nseeAlso: cn={group.Name},ou=groups,dc=example"))),

@@ -135,8 +135,7 @@ public sealed class PostgresLoginTests : IDisposable
             $"sasl.oauthbearer.jwks.endpoint.url={new Uri(keys).AbsoluteUri}",
             "listener.name.http.ssl.client.auth=requested",
             $"ssl.truststore.location={_certificates.Authority}",
-            "ssl.principal.mapping.rules=RULE:^CN=(.*)$/$1/",
-            "connections.max.reauth.ms=200");
+            "ssl.principal.mapping.rules=RULE:^CN=(.*)$/$1/");
         await using var client = node.CreateClient();
         await client.Admin.SetScramPasswordAsync("bob", "secret", ScramMechanism.Sha512);
         await node.WhenAsync(image => image.Access.Users.Count == 1);

@@ -104,6 +104,21 @@ public sealed class SecuredRemotingTests(SecuredRemotingTests.SecuredNode node)
     }
 
     [Fact]
+    public async Task A_session_ends_with_its_password()
+    {
+        await using var admin = node.ConnectAsAdmin();
+        await admin.Admin.SetScramPasswordAsync("carol", "secret");
+        await using var transport = RemotingTransport.WithTls(LoginOf("carol", "secret"), settings: LongTimeouts);
+        await using var connection = await ConnectAsync(transport);
+
+        await admin.Admin.DeleteScramPasswordAsync("carol");
+
+        var error = await Assert.ThrowsAsync<IOException>(
+            () => Wait.UntilAsync(async () => await RequestMetadataAsync(connection) == 0, () => "the session ends"));
+        Assert.Contains("no longer valid", error.ToString(), StringComparison.Ordinal);
+    }
+
+    [Fact]
     public async Task A_client_refuses_a_node_that_it_does_not_trust()
     {
         using var other = new TestCertificates("Another CA");

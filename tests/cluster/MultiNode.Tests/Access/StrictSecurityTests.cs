@@ -96,18 +96,18 @@ public sealed class StrictSecurityTests : IDisposable
     }
 
     [Fact]
-    public void Super_users_without_a_password_are_reported_if_tokens_can_name_them()
+    public void Only_an_external_super_user_leaves_its_name_to_tokens_and_directories()
     {
         string[] settings =
         [
             Authorizer,
-            "super.users=User:node;User:root;Group:admins;Service:sql",
+            "super.users=User:node;User:root;External:ada;Group:admins;Service:sql",
             "sasl.jaas.config=PlainLoginModule required user_node=secret;",
         ];
 
-        Assert.Empty(FindGaps(settings).ExternalSuperUsers);
         Assert.Equal(
-            ["root"], FindGaps([.. settings, "sasl.oauthbearer.jwks.endpoint.url=file:///keys"]).ExternalSuperUsers);
+            ["ANONYMOUS", "node", "root"], CreateLogins(Load(settings)).LocalUsers.Order(StringComparer.Ordinal));
+        Assert.Empty(FindGaps([.. settings, "sasl.oauthbearer.jwks.endpoint.url=file:///keys"]).ExternalSuperUsers);
     }
 
     [Fact]
@@ -145,14 +145,6 @@ public sealed class StrictSecurityTests : IDisposable
         Assert.NotNull(byLenient.Principal);
         Assert.Equal(reason is null, byStrict.Principal is not null);
         Assert.Contains(reason ?? "", byStrict.Wrong ?? "", StringComparison.Ordinal);
-    }
-
-    [Fact]
-    public void Open_tabs_and_streams_are_checked_every_minute_unless_an_interval_is_set()
-    {
-        Assert.Equal(TimeSpan.Zero, GetMaxSession(Logins));
-        Assert.Equal(TimeSpan.FromMinutes(1), GetMaxSession(Logins, Strict));
-        Assert.Equal(TimeSpan.FromSeconds(5), GetMaxSession(Logins, Strict, "connections.max.reauth.ms=5000"));
     }
 
     [Theory]
@@ -209,19 +201,6 @@ public sealed class StrictSecurityTests : IDisposable
         var rules = CreateLogins(configuration).ReadTokenRules(configuration.Kafka.Find);
         var tokens = new UnsecuredTokens(rules, TimeProvider.System);
         return tokens.ValidateAsync($"{header}.{payload}.", CancellationToken.None);
-    }
-
-    private TimeSpan GetMaxSession(params string[] settings)
-    {
-        var configuration = Load(settings);
-        var http = new NodeHttp(
-            configuration,
-            CreateLogins(configuration),
-            AllowAllAuthorizer.Instance,
-            audit: null,
-            TimeProvider.System,
-            NullLogger.Instance);
-        return http.Security!.MaxSession;
     }
 
     private SecurityGaps FindGaps(params string[] settings)

@@ -8,11 +8,10 @@ public sealed class PasswordCacheTests : IPasswords
 {
     private readonly FakeTimeProvider _time = new();
     private readonly CachedPasswords _passwords;
-    private object _credential = new();
     private string _correctPassword = "secret";
     private int _verifications;
 
-    public PasswordCacheTests() => _passwords = new CachedPasswords(this, _ => _credential, _time);
+    public PasswordCacheTests() => _passwords = new CachedPasswords(this, _time);
 
     [Fact]
     public async Task A_correct_password_is_cached_for_a_minute_or_until_the_credential_changes()
@@ -24,7 +23,6 @@ public sealed class PasswordCacheTests : IPasswords
         _time.Advance(TimeSpan.FromMinutes(1));
         Assert.Equal((true, 2), (await VerifyWithCacheAsync("alice", "secret"), _verifications));
         _correctPassword = "another";
-        _credential = new object();
         Assert.Equal(
             (false, true, 4),
             (await VerifyWithCacheAsync("alice", "secret"), await VerifyWithCacheAsync("alice", "another"),
@@ -42,12 +40,12 @@ public sealed class PasswordCacheTests : IPasswords
         Assert.Equal((true, 4), (await VerifyWithCacheAsync("bob", "secret"), _verifications));
     }
 
-    ValueTask<bool> IPasswords.VerifyAsync(string user, string password, CancellationToken cancellation)
+    ValueTask<SessionCredential?> IPasswords.VerifyAsync(string user, string password, CancellationToken cancellation)
     {
         _verifications++;
-        return new(password == _correctPassword);
+        return new(password == _correctPassword ? new SessionCredential(() => password == _correctPassword) : null);
     }
 
-    private ValueTask<bool> VerifyWithCacheAsync(string user, string password) =>
-        _passwords.VerifyAsync(user, password);
+    private async Task<bool> VerifyWithCacheAsync(string user, string password) =>
+        await _passwords.VerifyAsync(user, password) is not null;
 }

@@ -110,9 +110,13 @@ public class ScramLoginTests
     {
         _users.Add("alice", ScramCredential.Of(ScramHash.Sha512, "secret"));
         var passwords = new ScramPasswords([new(ScramHash.Sha256, new Users()), new(ScramHash.Sha512, _users)]);
-        Assert.True(await passwords.VerifyAsync("alice", "secret"));
-        Assert.False(await passwords.VerifyAsync("alice", "wrong"));
-        Assert.False(await passwords.VerifyAsync("bob", "secret"));
+        var credential = await passwords.VerifyAsync("alice", "secret");
+        Assert.True(credential?.IsValid);
+        Assert.Null(await passwords.VerifyAsync("alice", "wrong"));
+        Assert.Null(await passwords.VerifyAsync("bob", "secret"));
+
+        _users.Add("alice", ScramCredential.Of(ScramHash.Sha512, "another"));
+        Assert.False(credential!.IsValid);
     }
 
     private ScramMechanism CreateMechanism(ScramHash hash) => new(new ScramUsers(hash, _users));
@@ -123,12 +127,16 @@ public class ScramLoginTests
     public async Task A_delegation_token_logs_in_as_its_owner_until_it_expires(int hoursLeft, bool isAccepted)
     {
         var end = DateTimeOffset.UtcNow.AddHours(hoursLeft).ToUnixTimeMilliseconds();
-        var tokens = new DelegationTokens(
-            "key", id => new(new IssuedToken(id, "User:alice", "User:bob", [], 0, end, end)), TimeProvider.System);
+        IssuedToken? token = new("id", "User:alice", "User:bob", [], 0, end, end);
+        var tokens = new DelegationTokens("key", _ => token, () => Task.CompletedTask, TimeProvider.System);
         var step = await tokens.AcceptAsync("id", default);
         Assert.Equal(
             isAccepted,
             step is ExchangeStep.Accepted { Principal.Name: "alice", IsDelegated: true, ValidUntil: not null });
+        Assert.Equal(isAccepted, step is ExchangeStep.Accepted { Credential.IsValid: true });
+
+        token = null;
+        Assert.False(step is ExchangeStep.Accepted { Credential.IsValid: true });
     }
 
     private async Task<string> GetChallengeAsync(string user) =>

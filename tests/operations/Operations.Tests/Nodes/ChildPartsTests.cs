@@ -36,12 +36,12 @@ public sealed class ChildPartsTests
         var login = child.CreateClientLogin(requester).Sasl!;
         Assert.Equal(requester, child.FindRequester(token));
         Assert.Null(child.FindRequester($"x{token}"));
-        Assert.True(await parent.VerifyAsync(login.User, login.Password));
+        Assert.NotNull(await parent.VerifyAsync(login.User, login.Password));
 
         parent.Renew();
 
         Assert.Null(new ChildSecret(parent.Value).FindRequester(token));
-        Assert.False(await parent.VerifyAsync(login.User, login.Password));
+        Assert.Null(await parent.VerifyAsync(login.User, login.Password));
     }
 
     [Fact]

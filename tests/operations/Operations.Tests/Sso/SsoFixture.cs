@@ -39,7 +39,6 @@ public sealed class SsoFixture : IAsyncLifetime
             "authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer",
             "super.users=User:ANONYMOUS;User:olga;Service:connect;Service:sql",
             "milena.http.authentication=basic,bearer",
-            "listener.name.http.connections.max.reauth.ms=200",
             $"sasl.oauthbearer.jwks.endpoint.url={Provider.Issuer}.well-known/jwks",
             $"sasl.oauthbearer.expected.issuer={Provider.Issuer}",
             "sasl.oauthbearer.expected.audience=milena,other",
