@@ -49,7 +49,7 @@ public sealed class AccessAdviceTests : IDisposable
             new(AclResourceType.Cluster, "kafka-cluster", "User:viewer", AclOperation.Describe),
             new(AclResourceType.Topic, "orders", "User:shop", AclOperation.All),
         ]);
-        await WaitForFindingAsync("may do everything: admin, ops. ");
+        await WaitForFindingAsync("may do everything: ops. ");
 
         await alerts.WaitForAlertAsync<UnreadableLdapGroups>("ldap.group.authorization.enable=false");
         _node.Stop();
