@@ -64,7 +64,7 @@ public sealed class MirroredAccessTests
         await LimitAsync(source, "ann", null);
         await LimitAsync(source, "bob", 3e6);
         await source.SetScramPasswordAsync("ann", "second", iterations: 4096);
-        await source.DeleteUserAsync("eve");
+        await source.DeletePasswordsAsync("eve");
         await targetBroker.RestartAsync();
 
         await targetBroker.RunRoundAsync("old");
