@@ -41,8 +41,6 @@ internal sealed partial class RemoteSecurity
             Settings = configuration.Kafka,
             HasClusterUsers = false,
             IsUserOfBrokers = user => Authorizer?.IsLocalUser(user) == true,
-            // The brokers believe this node when it names a user, so it must not be more lenient than any of them.
-            HasStrictTokens = Authorizer is not null,
         };
         Http = new NodeHttp(configuration, logins, authorizer, _audit, time, log);
         if (Http.HasLogins && Authorizer is null)

@@ -1,5 +1,4 @@
 using System.Globalization;
-using System.Net;
 using Microsoft.Extensions.Logging;
 using Milena.Metadata.Image;
 using Milena.Network;
@@ -34,6 +33,12 @@ internal sealed class LoginMechanisms(
 
     /// <summary>The setting with the address of the keys that sign tokens.</summary>
     public const string KeysUrlSetting = "sasl.oauthbearer.jwks.endpoint.url";
+
+    private const string IssuerSetting = "sasl.oauthbearer.expected.issuer";
+    private const string AudienceSetting = "sasl.oauthbearer.expected.audience";
+
+    /// <summary>The issuer or audience that matches every token.</summary>
+    private const string Any = "*";
 
     private const string Plain = "PLAIN";
     private const string Bearer = "OAUTHBEARER";
@@ -76,9 +81,6 @@ internal sealed class LoginMechanisms(
     /// </summary>
     public Func<string, bool> IsUserOfBrokers { get; init; } = _ => false;
 
-    /// <summary>Whether tokens must be signed, must not name a local user, and must have a verified address.</summary>
-    public bool HasStrictTokens { get; init; }
-
     /// <inheritdoc cref="LoginSettings.RechecksPasswords"/>
     public bool RechecksPasswords { get; init; }
 
@@ -99,7 +101,6 @@ internal sealed class LoginMechanisms(
             Brokers = BrokerSecurity.FindPlainLogin(configuration),
             Directory = ldap,
             Settings = configuration.Kafka,
-            HasStrictTokens = configuration.IsStrict,
         };
 
     public static bool IsLdap(string? handler) => handler?.Split('.') is [.., "LdapAuthenticateCallbackHandler"];
@@ -186,8 +187,7 @@ internal sealed class LoginMechanisms(
     {
         Plain =>
             new PlainMechanism(CreatePasswords(find, Brokers?.Listener == listener.Name ? Brokers : null), _services),
-        Bearer => new OAuthBearerMechanism(
-            CreateTokenValidator(IPAddress.IsLoopback(listener.Bind.ToEndPoint().Address), find)),
+        Bearer => new OAuthBearerMechanism(CreateTokenValidator(find)),
         _ when _users.FirstOrDefault(user => user.Hash.MechanismName() == name) is { } known =>
             new ScramMechanism(known, _services, Delegated),
         _ => throw new FormatException(
@@ -244,35 +244,22 @@ internal sealed class LoginMechanisms(
     /// <param name="find">Looks up a setting for the OAUTHBEARER mechanism.</param>
     public TokenRules ReadTokenRules(Func<string, string?> find) => new()
     {
-        Issuer = find("sasl.oauthbearer.expected.issuer"),
-        Audiences = SettingDefinition.SplitList(find("sasl.oauthbearer.expected.audience") ?? ""),
+        Issuer = find(IssuerSetting) is { } issuer and not Any ? issuer : null,
+        Audiences = ReadAudiences(find).Contains(Any) ? [] : ReadAudiences(find),
         SubjectClaim = find("sasl.oauthbearer.sub.claim.name")!,
         ScopeClaim = find("sasl.oauthbearer.scope.claim.name")!,
         GroupsClaim = find("confluent.oauth.groups.claim.name") is { Length: > 0 } claim ? claim : null,
         ClockSkew = TimeSpan.FromSeconds(
             int.Parse(find("sasl.oauthbearer.clock.skew.seconds")!, CultureInfo.InvariantCulture)),
-        IsLocalUser = HasStrictTokens ? IsLocalUser : null,
-        NeedsVerifiedEmail = HasStrictTokens,
+        IsLocalUser = IsLocalUser,
     };
 
-    /// <param name="isLocal">Whether only this machine can reach the listener, which allows unsigned tokens.</param>
     /// <param name="find">Looks up a setting for the OAUTHBEARER mechanism.</param>
     /// <exception cref="FormatException">A setting is missing or invalid.</exception>
-    public ITokens CreateTokenValidator(bool isLocal, Func<string, string?> find)
+    public ITokens CreateTokenValidator(Func<string, string?> find)
     {
-        var rules = ReadTokenRules(find);
-        if (find(KeysUrlSetting) is not { Length: > 0 } address)
-        {
-            if (!isLocal || HasStrictTokens)
-            {
-                throw new FormatException(
-                    $"{Bearer} needs {KeysUrlSetting}. Without it every client could make its own token, "
-                        + $"which only a listener on 127.0.0.1 takes, and none with {NodeKeys.StrictSecurity}.");
-            }
-
-            return new UnsecuredTokens(rules, time);
-        }
-
+        RequireTokenSettings(find);
+        var address = find(KeysUrlSetting)!;
         if (!Uri.TryCreate(address, UriKind.Absolute, out var source)
             || source.Scheme is not ("http" or "https" or "file"))
         {
@@ -290,6 +277,37 @@ internal sealed class LoginMechanisms(
             ReadDuration("sasl.oauthbearer.jwks.endpoint.refresh.ms"),
             ReadDuration("sasl.oauthbearer.jwks.endpoint.retry.backoff.max.ms"),
             time);
-        return new SignedTokens(keys, rules, time);
+        return new SignedTokens(keys, ReadTokenRules(find), time);
+    }
+
+    private static string[] ReadAudiences(Func<string, string?> find) =>
+        SettingDefinition.SplitList(find(AudienceSetting) ?? "");
+
+    /// <summary>A provider signs with the same keys for other applications, and often for other tenants.</summary>
+    private static void RequireTokenSettings(Func<string, string?> find)
+    {
+        var missing = new List<string>();
+        if (string.IsNullOrWhiteSpace(find(KeysUrlSetting)))
+        {
+            missing.Add($"{KeysUrlSetting}=URL_OF_THE_KEYS");
+        }
+
+        if (string.IsNullOrWhiteSpace(find(IssuerSetting)))
+        {
+            missing.Add($"{IssuerSetting}=ISSUER");
+        }
+
+        if (ReadAudiences(find).Length == 0)
+        {
+            missing.Add($"{AudienceSetting}=AUDIENCE");
+        }
+
+        if (missing.Count > 0)
+        {
+            throw new FormatException(
+                "A token counts only if your identity provider has signed it for this cluster. Issuer and audience are "
+                    + $"the claims iss and aud of your tokens, or {Any} to accept any. Add to the configuration:\n"
+                    + string.Join('\n', missing));
+        }
     }
 }

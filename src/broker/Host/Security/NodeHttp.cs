@@ -80,8 +80,7 @@ public sealed class NodeHttp
                 ITokens? tokens = null;
                 if (configuration.Http.Authentication.Contains("bearer"))
                 {
-                    // Unsigned tokens are never accepted: a service on 127.0.0.1 is often reached through a proxy.
-                    tokens = mechanisms.CreateTokenValidator(isLocal: false, name => Find(name, "OAUTHBEARER"));
+                    tokens = mechanisms.CreateTokenValidator(name => Find(name, "OAUTHBEARER"));
                 }
 
                 var delay = TimeSpan.FromMilliseconds(

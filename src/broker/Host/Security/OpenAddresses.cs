@@ -67,7 +67,7 @@ internal sealed class OpenAddresses(NodeConfiguration configuration, ILogger log
         }
     }
 
-    /// <summary>A listener on loopback may take anonymous clients or unsigned tokens.</summary>
+    /// <summary>A listener on loopback may take anonymous clients.</summary>
     private void CheckRemotingListener()
     {
         var listener = configuration.Listeners.FirstOrDefault(each => each.Name == configuration.RemotingListener);

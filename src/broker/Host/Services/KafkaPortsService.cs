@@ -98,7 +98,6 @@ internal sealed class KafkaPortsService(
             Brokers = BrokerSecurity.FindPlainLogin(configuration),
             Directory = directory,
             Settings = configuration.Kafka,
-            HasStrictTokens = configuration.IsStrict,
             RechecksPasswords = configuration.IsStrict,
             Delegated = TokenHandlers.TokensOf(broker),
         };

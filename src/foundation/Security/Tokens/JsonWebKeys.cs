@@ -23,13 +23,13 @@ public sealed class JsonWebKeys(
     private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(10);
 
     private readonly Lock _gate = new();
-    private volatile IReadOnlyList<JsonWebKey> _keys = [];
+    private volatile IReadOnlyList<SigningKey> _keys = [];
     private Task<bool> _reloadTask = Task.FromResult(true);
     private long? _readAt;
 
     /// <param name="id">The token's key id; null if it has none, so that every key is a candidate.</param>
     /// <returns>The keys that may have signed a token, or why there are none.</returns>
-    public async ValueTask<(IReadOnlyList<JsonWebKey> Keys, string? Wrong)> FindAsync(
+    internal async ValueTask<(IReadOnlyList<SigningKey> Keys, string? Wrong)> FindAsync(
         string? id, CancellationToken cancellation)
     {
         var cachedKeys = FindCandidateKeys(id);
@@ -81,7 +81,7 @@ public sealed class JsonWebKeys(
         }
     }
 
-    private List<JsonWebKey> FindCandidateKeys(string? id) =>
+    private List<SigningKey> FindCandidateKeys(string? id) =>
         [.. _keys.Where(key => id is null || key.Id is null || key.Id == id)];
 
     /// <returns>Completes with whether the keys could be read.</returns>
@@ -103,7 +103,7 @@ public sealed class JsonWebKeys(
     {
         try
         {
-            _keys = JsonWebKey.ReadSet(await read(CancellationToken.None).ConfigureAwait(false));
+            _keys = SigningKey.ReadSet(await read(CancellationToken.None).ConfigureAwait(false));
             return true;
         }
         catch (Exception e) when (e is not OutOfMemoryException)

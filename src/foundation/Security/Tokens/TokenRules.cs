@@ -22,9 +22,7 @@ public sealed record TokenRules
     /// </summary>
     public string? GroupsClaim { get; init; }
 
-    /// <summary>
-    /// All of them have to be in the token (the option <c>unsecuredValidatorRequiredScope</c> of a login).
-    /// </summary>
+    /// <summary>All of them have to be in the token.</summary>
     public IReadOnlyList<string> Scopes { get; init; } = [];
 
     /// <summary>
@@ -35,10 +33,7 @@ public sealed record TokenRules
     /// <summary>Whether a name belongs to a user of the cluster itself, for whom no token may speak.</summary>
     public Func<string, bool>? IsLocalUser { get; init; }
 
-    /// <summary>Whether a name from the claim <c>email</c> counts only with <c>email_verified</c>.</summary>
-    public bool NeedsVerifiedEmail { get; init; }
-
-    internal TokenValidation Validate(JsonWebToken token, DateTimeOffset now)
+    internal TokenValidation Validate(UnverifiedToken token, DateTimeOffset now)
     {
         if (!token.TryGetTime("exp", out var expires)
             || !token.TryGetTime("nbf", out var notBefore)
@@ -86,14 +81,14 @@ public sealed record TokenRules
         return IdentifyUser(token, groups, validUntil);
     }
 
-    private TokenValidation IdentifyUser(JsonWebToken token, IEnumerable<string> groups, DateTimeOffset validUntil)
+    private TokenValidation IdentifyUser(UnverifiedToken token, IEnumerable<string> groups, DateTimeOffset validUntil)
     {
         if (token.GetString(SubjectClaim) is not { Length: > 0 } user)
         {
             return TokenValidation.Reject($"the token names no user ({SubjectClaim})");
         }
 
-        if (NeedsVerifiedEmail && SubjectClaim == "email" && !token.IsTrue("email_verified"))
+        if (SubjectClaim == "email" && !token.IsTrue("email_verified"))
         {
             return TokenValidation.Reject("the provider has not verified the user's address (email_verified)");
         }
@@ -104,62 +99,5 @@ public sealed record TokenRules
         }
 
         return new TokenValidation(Principal.User(user).In(groups), validUntil, null);
-    }
-}
-
-/// <summary>Tokens without a signature: every client can make its own. For development.</summary>
-public sealed class UnsecuredTokens(TokenRules rules, TimeProvider time) : ITokens
-{
-    public ValueTask<TokenValidation> ValidateAsync(string token, CancellationToken cancellation) =>
-        new(ValidateToken(token));
-
-    private TokenValidation ValidateToken(string token)
-    {
-        if (!JsonWebToken.TryParse(token, out var parsed))
-        {
-            return TokenValidation.Reject("the token is no JSON Web Token");
-        }
-
-        if (parsed.Algorithm != "none" || parsed.Signature.Length > 0)
-        {
-            return TokenValidation.Reject(
-                "the token is signed, and this broker takes unsecured tokens only: set sasl.oauthbearer.jwks.endpoint.url");
-        }
-
-        return rules.Validate(parsed, time.GetUtcNow());
-    }
-}
-
-/// <summary>Tokens that an issuer has signed, as those of OpenID Connect.</summary>
-public sealed class SignedTokens(JsonWebKeys keys, TokenRules rules, TimeProvider time) : ITokens
-{
-    public async ValueTask<TokenValidation> ValidateAsync(string token, CancellationToken cancellation)
-    {
-        if (!JsonWebToken.TryParse(token, out var parsed))
-        {
-            return TokenValidation.Reject("the token is no JSON Web Token");
-        }
-
-        // crit lists header extensions that must be understood. The broker supports none, so it refuses such a token.
-        if (parsed.Algorithm is not { } algorithm
-            || !JsonWebKey.Knows(algorithm)
-            || parsed.Header.TryGetProperty("crit", out _))
-        {
-            return TokenValidation.Reject(
-                "the token is not signed in a way that the broker accepts: RS, PS and ES with 256, 384 or 512");
-        }
-
-        var (candidates, problem) = await keys.FindAsync(parsed.KeyId, cancellation).ConfigureAwait(false);
-        if (problem is not null)
-        {
-            return TokenValidation.Reject(problem);
-        }
-
-        if (!candidates.Any(key => key.Verifies(algorithm, parsed.Signed, parsed.Signature)))
-        {
-            return TokenValidation.Reject("the token's signature is not by a key of its issuer");
-        }
-
-        return rules.Validate(parsed, time.GetUtcNow());
     }
 }

@@ -43,8 +43,7 @@ internal static class LoginCommands
                     $"The identity provider gave no refresh token, so the login ends at {login.ExpiresAt:u}.");
             }
 
-            var claims = SavedLogin.ClaimsOf(tokens["id_token"] ?? login.Token);
-            var account = claims?["preferred_username"] ?? claims?["email"] ?? claims?["sub"];
+            var account = FindAccount(tokens["id_token"] ?? login.Token);
             var addresses = string.Join(
                 ", ", login.Brokers.Concat(login.Services.Select(service => service.AbsoluteUri)));
             var asAccount = account is null ? "" : $" as {account}";
@@ -100,7 +99,20 @@ internal static class LoginCommands
             return "The provider's access token is opaque. Try --token-type id.";
         }
 
-        return $"The token has the issuer {claims["iss"]} and the audience {claims["aud"] ?? "(none)"}.";
+        var audiences = string.Join(',', claims.Audiences.DefaultIfEmpty("(none)"));
+        return $"The token has the issuer {claims.Issuer} and the audience {audiences}.";
+    }
+
+    private static string? FindAccount(string token)
+    {
+        if (SavedLogin.ClaimsOf(token) is not { } claims)
+        {
+            return null;
+        }
+
+        string[] names = ["preferred_username", "email", "sub"];
+        return names.Select(name => claims.TryGetPayloadValue<string>(name, out var value) ? value : null)
+            .FirstOrDefault(value => !string.IsNullOrEmpty(value));
     }
 
     private static async Task<int> LogOutAsync(Session session, bool all)

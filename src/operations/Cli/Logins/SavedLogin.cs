@@ -1,4 +1,4 @@
-using System.Buffers.Text;
+using Microsoft.IdentityModel.JsonWebTokens;
 using Milena.Operations.Oidc;
 
 namespace Milena.Cli.Logins;
@@ -41,15 +41,16 @@ internal sealed record SavedLogin(
         server.ToLowerInvariant().Split(',', StringSplitOptions.TrimEntries | StringSplitOptions.RemoveEmptyEntries);
 
     /// <summary>The unverified claims of a token; null if it is opaque.</summary>
-    public static OidcResponse? ClaimsOf(string? token)
+    public static JsonWebToken? ClaimsOf(string? token)
     {
-        // A JWT is header.claims.signature.
-        if (token?.Split('.') is not [_, var claims, _] || !Base64Url.IsValid(claims))
+        try
+        {
+            return new JsonWebToken(token) is { IsEncrypted: false } jwt ? jwt : null;
+        }
+        catch (Exception e) when (e is ArgumentException or FormatException)
         {
             return null;
         }
-
-        return OidcResponse.Parse(Base64Url.DecodeFromChars(claims));
     }
 
     /// <summary>
@@ -88,13 +89,13 @@ internal sealed record SavedLogin(
     /// Returns the token's lifetime. Its absolute expiry time is not used, because the local clock may differ from the
     /// provider's.
     /// </summary>
-    private static TimeSpan GetLifetime(OidcResponse? claims, OidcResponse tokens)
+    private static TimeSpan GetLifetime(JsonWebToken? claims, OidcResponse tokens)
     {
-        var expiresAt = claims?.Seconds("exp");
-        var issuedAt = claims?.Seconds("iat");
-        if (expiresAt.HasValue && issuedAt.HasValue)
+        if (claims is not null
+            && claims.TryGetPayloadValue<long>("exp", out var expiresAt)
+            && claims.TryGetPayloadValue<long>("iat", out var issuedAt))
         {
-            return expiresAt.Value - issuedAt.Value;
+            return TimeSpan.FromSeconds(expiresAt - issuedAt);
         }
 
         return tokens.Seconds("expires_in") ?? DefaultTokenLifetime;

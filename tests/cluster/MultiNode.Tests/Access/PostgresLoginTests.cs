@@ -133,6 +133,8 @@ public sealed class PostgresLoginTests : IDisposable
             "milena.http.authentication=basic,bearer",
             "milena.postgres.plain-passwords=true",
             $"sasl.oauthbearer.jwks.endpoint.url={new Uri(keys).AbsoluteUri}",
+            "sasl.oauthbearer.expected.issuer=*",
+            "sasl.oauthbearer.expected.audience=*",
             "listener.name.http.ssl.client.auth=requested",
             $"ssl.truststore.location={_certificates.Authority}",
             "ssl.principal.mapping.rules=RULE:^CN=(.*)$/$1/",

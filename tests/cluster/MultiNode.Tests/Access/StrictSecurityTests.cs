@@ -1,6 +1,4 @@
-using System.Buffers.Text;
 using System.Net;
-using System.Text;
 using Microsoft.AspNetCore.Http;
 using Microsoft.Extensions.Logging.Abstractions;
 using Milena.Host;
@@ -9,7 +7,6 @@ using Milena.Http;
 using Milena.Metadata.Image;
 using Milena.Node;
 using Milena.Security;
-using Milena.Security.Tokens;
 
 namespace Milena.MultiNode.Tests.Access;
 
@@ -111,43 +108,6 @@ public sealed class StrictSecurityTests : IDisposable
     }
 
     [Fact]
-    public void Unsigned_tokens_are_refused_also_on_loopback()
-    {
-        var lenient = Load();
-        var strict = Load(Strict, Logins);
-
-        Assert.NotNull(CreateLogins(lenient).CreateTokenValidator(isLocal: true, lenient.Kafka.Find));
-        Assert.Throws<FormatException>(
-            () => CreateLogins(strict).CreateTokenValidator(isLocal: true, strict.Kafka.Find));
-    }
-
-    [Theory]
-    [InlineData("sub", """ "sub":"alice" """, null)]
-    [InlineData("sub", """ "sub":"node" """, "own users")]
-    [InlineData("sub", """ "sub":"ANONYMOUS" """, "own users")]
-    [InlineData("email", """ "email":"a@example.com","email_verified":true """, null)]
-    [InlineData("email", """ "email":"a@example.com","email_verified":"true" """, null)]
-    [InlineData("email", """ "email":"a@example.com","email_verified":false """, "email_verified")]
-    [InlineData("email", """ "email":"a@example.com" """, "email_verified")]
-    public async Task A_token_with_a_local_name_or_an_unverified_address_is_rejected(
-        string claim, string claims, string? reason)
-    {
-        string[] settings =
-        [
-            Logins,
-            $"sasl.oauthbearer.sub.claim.name={claim}",
-            "sasl.jaas.config=PlainLoginModule required user_node=secret;",
-        ];
-
-        var byLenient = await ValidateClaimsAsync(Load(settings), claims);
-        var byStrict = await ValidateClaimsAsync(Load([.. settings, Strict]), claims);
-
-        Assert.NotNull(byLenient.Principal);
-        Assert.Equal(reason is null, byStrict.Principal is not null);
-        Assert.Contains(reason ?? "", byStrict.Wrong ?? "", StringComparison.Ordinal);
-    }
-
-    [Fact]
     public void Open_tabs_and_streams_are_checked_every_minute_unless_an_interval_is_set()
     {
         Assert.Equal(TimeSpan.Zero, GetMaxSession(Logins));
@@ -199,17 +159,7 @@ public sealed class StrictSecurityTests : IDisposable
         new(new MetadataStore(), AllowAllAuthorizer.Instance, TimeProvider.System, NullLogger.Instance)
         {
             Settings = configuration.Kafka,
-            HasStrictTokens = configuration.IsStrict,
         };
-
-    private static ValueTask<TokenValidation> ValidateClaimsAsync(NodeConfiguration configuration, string claims)
-    {
-        var header = Base64Url.EncodeToString("""{"alg":"none"}"""u8);
-        var payload = Base64Url.EncodeToString(Encoding.UTF8.GetBytes($$"""{{{claims}},"exp":9999999999}"""));
-        var rules = CreateLogins(configuration).ReadTokenRules(configuration.Kafka.Find);
-        var tokens = new UnsecuredTokens(rules, TimeProvider.System);
-        return tokens.ValidateAsync($"{header}.{payload}.", CancellationToken.None);
-    }
 
     private TimeSpan GetMaxSession(params string[] settings)
     {

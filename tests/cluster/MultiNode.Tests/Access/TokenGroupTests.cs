@@ -46,6 +46,8 @@ public sealed class TokenGroupTests : IDisposable
             "--set",
             "sasl.jaas.config=org.apache.kafka.common.security.plain.PlainLoginModule required username=\"broker\" password=\"secret\";",
             "--set", $"sasl.oauthbearer.jwks.endpoint.url={new Uri(_jwksFile).AbsoluteUri}",
+            "--set", "sasl.oauthbearer.expected.issuer=*",
+            "--set", "sasl.oauthbearer.expected.audience=*",
             "--set", "confluent.oauth.groups.claim.name=groups",
             "--set", "milena.http.authentication=bearer",
         ];

@@ -1,5 +1,6 @@
 using System.Buffers.Text;
 using System.Text;
+using Milena.Foundation.Tests.Security;
 using Milena.Security.Authentication;
 using Milena.Security.Tokens;
 using Milena.Support;
@@ -16,21 +17,16 @@ public sealed class LoginTests(Xunit.Abstractions.ITestOutputHelper output)
     private const int AllocatedAtLeast = 32 * 1024;
     private const int AllocatedPerByte = 64;
 
+    private const string Claims =
+        """{"sub":"alice","iss":"i","aud":["a","b"],"exp":4000000000,"nbf":1e9,"scope":"a b","realm":{"roles":["r"]}}""";
+
     private static readonly ScramCredential Credential = ScramCredential.Of(ScramHash.Sha256, "secret");
 
     private static readonly IMechanism[] Mechanisms =
     [
         new PlainMechanism(new ConfiguredPasswords([new("alice", "secret")])),
         new ScramMechanism(new ScramUsers(ScramHash.Sha256, new OneUser())),
-        new OAuthBearerMechanism(new UnsecuredTokens(new TokenRules(), TimeProvider.System)),
-        new OAuthBearerMechanism(new SignedTokens(
-            new JsonWebKeys(
-                _ => Task.FromResult("""{"keys":[]}"""),
-                e => throw e,
-                TimeSpan.FromHours(1),
-                TimeSpan.Zero,
-                TimeProvider.System),
-            new TokenRules(), TimeProvider.System)),
+        new OAuthBearerMechanism(TestIssuer.CreateValidator(new TokenRules())),
     ];
 
     private static readonly string[] Messages =
@@ -39,6 +35,7 @@ public sealed class LoginTests(Xunit.Abstractions.ITestOutputHelper output)
         "n,,n=alice,r=fyko+d2lbbFgONRv9qkxdawL",
         "c=biws,r=fyko+d2lbbFgONRv9qkxdawL3rfcNHYJY1ZVvWVs7j,p=v0X8v3Bz2T0CJGbJQyF0X+HI4Ts=",
         $"n,,\u0001auth=Bearer {Token("""{"alg":"none"}""")}.{Token("""{"sub":"alice","exp":4000000000,"scope":["a","b"]}""")}.\u0001\u0001",
+        $"n,,\u0001auth=Bearer {TestIssuer.Sign(Claims)}\u0001\u0001",
         $"n,a=alice,\u0001auth=Bearer {Token("""{"alg":"RS256","kid":"1"}""")}.{Token("""{"sub":"alice","exp":1e9}""")}.AAAA\u0001extension=value\u0001\u0001",
     ];
 
@@ -69,12 +66,25 @@ public sealed class LoginTests(Xunit.Abstractions.ITestOutputHelper output)
                 }
                 else if (response is ExchangeStep.Accepted accepted)
                 {
-                    // Nothing but the whole password, or a token that anybody may write, lets a client in.
+                    // Nothing but the whole password, or a signed token, lets a client in.
                     Assert.True(
                         accepted.ValidUntil is not null
                             || Encoding.UTF8.GetString(message).EndsWith("alice\0secret", StringComparison.Ordinal));
                 }
             }
+        });
+    }
+
+    [Fact]
+    public void Signed_claims_that_are_damaged_are_accepted_or_refused_without_an_exception()
+    {
+        var tokens = TestIssuer.CreateValidator(
+            new TokenRules { Issuer = "i", Audiences = ["a"], Scopes = ["b"], GroupsClaim = "realm.roles" });
+        Fuzzing.RunCases("claims", 20 * Fuzzing.Count, random =>
+        {
+            var token = TestIssuer.Sign(Damage.Apply(Encoding.UTF8.GetBytes(Claims), [], random));
+            var result = tokens.ValidateAsync(token, CancellationToken.None).AsTask().GetAwaiter().GetResult();
+            Assert.NotEqual(result.Principal is null, result.Wrong is null);
         });
     }
 
@@ -87,8 +97,8 @@ public sealed class LoginTests(Xunit.Abstractions.ITestOutputHelper output)
         {
             try
             {
-                JsonWebKey.ReadSet(Encoding.UTF8.GetString(Damage.Apply(keys, [], random))).ToList()
-                    .ForEach(key => key.Verifies("ES256", "a.b", new byte[64]));
+                var set = SigningKey.ReadSet(Encoding.UTF8.GetString(Damage.Apply(keys, [], random)));
+                Assert.All(set, key => Assert.Equal(["ES256"], key.Algorithms));
             }
             catch (FormatException e)
             {

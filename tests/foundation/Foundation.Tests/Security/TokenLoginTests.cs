@@ -27,12 +27,12 @@ public sealed class TokenLoginTests
         _issuer = () => $$"""{"keys":[{{RsaKey("rsa")}},{{CurveKey("curve")}},{"kty":"oct","k":"AAAA"}]}""";
 
     [Fact]
-    public async Task A_token_of_development_makes_its_subject_known_until_it_expires()
+    public async Task A_token_makes_its_subject_known_until_it_expires()
     {
-        var token = JsonWebToken.CreateUnsigned($$"""{"sub":"alice","exp":{{Expiry}},"scope":"kafka other"}""");
+        var token = Sign("rsa", "RS256", $$"""{"sub":"alice","exp":{{Expiry}},"scope":"kafka other"}""");
         var accepted = Assert.IsType<ExchangeStep.Accepted>(
             await LogIn(
-                new UnsecuredTokens(new TokenRules { Scopes = ["kafka"], ClockSkew = TimeSpan.Zero }, _clock), token));
+                CreateSignedTokenValidator(new TokenRules { Scopes = ["kafka"], ClockSkew = TimeSpan.Zero }), token));
         Assert.Equal(
             ("User:alice", (DateTimeOffset?)Now.AddHours(1)), (accepted.Principal.ToString(), accepted.ValidUntil));
     }
@@ -44,8 +44,14 @@ public sealed class TokenLoginTests
     {
         static string Part(string json) => Base64Url.EncodeToString(Encoding.Latin1.GetBytes(json));
         var token = $"{Part($$"""{"alg":"none","kid":{{name}}}""")}.{Part($$"""{"sub":{{name}},"exp":{{Expiry}}}""")}.";
-        Assert.IsType<ExchangeStep.Rejected>(await LogIn(new UnsecuredTokens(new TokenRules(), _clock), token));
         Assert.IsType<ExchangeStep.Rejected>(await LogIn(CreateSignedTokenValidator(new TokenRules()), token));
+
+        var tokens = TestIssuer.CreateValidator(new TokenRules { GroupsClaim = "realm.roles" });
+        foreach (var claims in new[] { $"\"sub\":{name}", $$""" "sub":"alice","realm":{"roles":[{{name}}]} """ })
+        {
+            var signed = TestIssuer.Sign(Encoding.Latin1.GetBytes($$"""{"exp":4000000000,{{claims}}}"""));
+            Assert.IsType<ExchangeStep.Rejected>(await LogIn(tokens, signed));
+        }
     }
 
     [Theory]
@@ -55,10 +61,9 @@ public sealed class TokenLoginTests
     public async Task A_token_that_its_issuer_has_signed_is_accepted(string key, string algorithm)
     {
         var claims = $$"""{"sub":"alice","iss":"https://issuer","aud":["kafka","x"],"exp":{{Expiry}}}""";
-        Assert.IsType<ExchangeStep.Accepted>(
-            await LogIn(
-                CreateSignedTokenValidator(new TokenRules { Issuer = "https://issuer", Audiences = ["kafka"] }),
-                Sign(key, algorithm, claims)));
+        var tokens = CreateSignedTokenValidator(new TokenRules { Issuer = "https://issuer", Audiences = ["kafka"] });
+        Assert.IsType<ExchangeStep.Accepted>(await LogIn(tokens, Sign(key, algorithm, claims)));
+        Assert.IsType<ExchangeStep.Accepted>(await LogIn(tokens, Sign(key, algorithm, claims)));
         Assert.Equal(1, _reads);
     }
 
@@ -92,7 +97,8 @@ public sealed class TokenLoginTests
             : "";
         string[] forged =
         [
-            other, JsonWebToken.CreateUnsigned(claims), good[..good.LastIndexOf('.')] + ".", good[..^4],
+            other, $"{EncodeBase64Url("""{"alg":"none"}""")}.{EncodeBase64Url(claims)}.",
+            good[..good.LastIndexOf('.')] + ".", good[..^4], $"{good}.AAAA.AAAA",
             Sign("curve", "RS256", claims),
             Sign("rsa", "RS256", claims, AnotherRsa), Sign("rsa", "HS256", claims), "a.b.c", "..", "x",
         ];
@@ -105,6 +111,10 @@ public sealed class TokenLoginTests
     [Theory]
     [InlineData("""{"alg":"RS256","kid":"rsa"}""", true)]
     [InlineData("""{"alg":"RS256","kid":"rsa","crit":["x"],"x":1}""", false)]
+    [InlineData("""{"alg":"RS256","kid":"rsa","crit":null}""", false)]
+    [InlineData("""{"alg":"RS256"}""", true)]
+    [InlineData("""{"alg":"RS256","kid":"with-certificate"}""", true)]
+    [InlineData("""{"alg":"RS256","kid":"for-encryption"}""", false)]
     [InlineData("""{"alg":"RS256","kid":"short"}""", false)]
     [InlineData("""{"alg":"RS256","kid":"for-PS512"}""", false)]
     [InlineData("""{"alg":"ES384","kid":"curve"}""", false)]
@@ -118,6 +128,11 @@ public sealed class TokenLoginTests
                 RsaKey("rsa"),
                 RsaKey("short", weak),
                 """{"alg":"PS512",""" + RsaKey("for-PS512")[1..],
+                """{"x5c":["AAAA"],""" + RsaKey("with-certificate")[1..],
+                RsaKey("for-encryption").Replace("\"sig\"", "\"enc\"", StringComparison.Ordinal),
+                """{"kty":"RSA","n":"!","e":"AQAB"}""",
+                """{"kty":"OKP","crv":"Ed25519","x":"AAAA"}""",
+                "7",
                 CurveKey("curve"),
             ];
         _issuer = () => $$"""{"keys":[{{string.Join(',', keys)}}]}""";
@@ -166,8 +181,8 @@ public sealed class TokenLoginTests
     [Fact]
     public async Task A_token_that_expires_at_the_end_of_the_calendar_is_accepted()
     {
-        var token = JsonWebToken.CreateUnsigned("""{"sub":"alice","exp":253402300799}""");
-        Assert.IsType<ExchangeStep.Accepted>(await LogIn(new UnsecuredTokens(new TokenRules(), _clock), token));
+        var token = Sign("rsa", "RS256", """{"sub":"alice","exp":253402300799}""");
+        Assert.IsType<ExchangeStep.Accepted>(await LogIn(CreateSignedTokenValidator(new TokenRules()), token));
     }
 
     [Theory]

@@ -72,9 +72,9 @@ public sealed class UserGroupTests
     [InlineData("groups", """ "_claim_names":{"groups":"src1"} """, null)]
     public async Task A_token_names_all_its_groups_or_is_refused(string? name, string claim, string? groups)
     {
-        var result = await new UnsecuredTokens(new TokenRules { GroupsClaim = name }, TimeProvider.System)
+        var result = await TestIssuer.CreateValidator(new TokenRules { GroupsClaim = name })
             .ValidateAsync(
-                JsonWebToken.CreateUnsigned($$"""{"sub":"alice","exp":200000000000,{{claim}}}"""),
+                TestIssuer.Sign($$"""{"sub":"alice","exp":200000000000,{{claim}}}"""),
                 CancellationToken.None);
         Assert.Equal(groups, result.Principal is { } user ? string.Join('|', user.Groups) : null);
     }

@@ -1,8 +1,7 @@
-using System.Buffers.Text;
 using System.Security.Cryptography;
 using System.Security.Cryptography.X509Certificates;
-using System.Text;
-using System.Text.Json;
+using Microsoft.IdentityModel.JsonWebTokens;
+using Microsoft.IdentityModel.Tokens;
 using Milena.TextFiles;
 
 namespace Milena.Connectors.Salesforce;
@@ -11,6 +10,8 @@ namespace Milena.Connectors.Salesforce;
 /// <param name="Form">Builds the form for each login, because an assertion is valid only for minutes.</param>
 internal sealed record Login(Uri Address, Func<DateTimeOffset, IReadOnlyList<KeyValuePair<string, string>>> Form)
 {
+    private const int MinKeyBits = 2048;
+
     private static readonly TimeSpan AssertionLifetime = TimeSpan.FromMinutes(3);
 
     /// <exception cref="ConfigException">A setting is missing or wrong.</exception>
@@ -25,6 +26,12 @@ internal sealed record Login(Uri Address, Func<DateTimeOffset, IReadOnlyList<Key
             var user = config.GetString(SalesforceKeys.User);
             var audience = config.Find(SalesforceKeys.Audience) ?? GetDefaultAudience(instance);
             var key = ReadKey(config.GetString(SalesforceKeys.KeyStore), config.Find(SalesforceKeys.KeyStoreSecret));
+            if (key.KeySize < MinKeyBits)
+            {
+                throw new ConfigException(
+                    $"The key has {key.KeySize} bits, and needs at least {MinKeyBits} ({SalesforceKeys.KeyStore}).");
+            }
+
             return new Login(address, now => CreateAssertionForm(client, user, audience, key, now));
         }
 
@@ -75,24 +82,21 @@ internal sealed record Login(Uri Address, Func<DateTimeOffset, IReadOnlyList<Key
     private static KeyValuePair<string, string>[] CreateAssertionForm(
         string client, string user, string audience, RSA key, DateTimeOffset now)
     {
-        var claims = new Dictionary<string, object>
+        var claims = new SecurityTokenDescriptor
         {
-            ["iss"] = client,
-            ["sub"] = user,
-            ["aud"] = audience,
-            ["exp"] = (now + AssertionLifetime).ToUnixTimeSeconds()
+            Issuer = client,
+            Audience = audience,
+            Claims = new Dictionary<string, object> { ["sub"] = user },
+            Expires = (now + AssertionLifetime).UtcDateTime,
+            SigningCredentials = new SigningCredentials(new RsaSecurityKey(key), SecurityAlgorithms.RsaSha256)
+            {
+                // The library's cache would keep the private key after the task has stopped.
+                CryptoProviderFactory = new CryptoProviderFactory { CacheSignatureProviders = false },
+            },
         };
-        var signed = $"{EncodeBase64Url("""{"alg":"RS256"}"""u8)}.{EncodeBase64Url(JsonSerializer.SerializeToUtf8Bytes(claims))}";
-        var signature = key.SignData(
-            Encoding.ASCII.GetBytes(signed), HashAlgorithmName.SHA256, RSASignaturePadding.Pkcs1);
-        return
-        [
-            new("grant_type", "urn:ietf:params:oauth:grant-type:jwt-bearer"),
-            new("assertion", $"{signed}.{EncodeBase64Url(signature)}"),
-        ];
+        var assertion = new JsonWebTokenHandler { SetDefaultTimesOnTokenCreation = false }.CreateToken(claims);
+        return [new("grant_type", "urn:ietf:params:oauth:grant-type:jwt-bearer"), new("assertion", assertion)];
     }
-
-    private static string EncodeBase64Url(ReadOnlySpan<byte> bytes) => Base64Url.EncodeToString(bytes);
 
     private static RSA ReadKey(string path, string? secret)
     {

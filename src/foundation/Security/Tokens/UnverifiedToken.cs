@@ -1,44 +1,40 @@
-using System.Buffers.Text;
 using System.Diagnostics.CodeAnalysis;
-using System.Text;
 using System.Text.Json;
+using Microsoft.IdentityModel.JsonWebTokens;
+using Microsoft.IdentityModel.Tokens;
 
 namespace Milena.Security.Tokens;
 
-/// <summary>
-/// A token in the compact form of JSON Web Signature (RFC 7515): header, claims and signature. Nothing in it is checked
-/// yet.
-/// </summary>
-/// <param name="Signed">The signing input: the encoded header and claims, joined by a dot.</param>
-internal sealed record JsonWebToken(JsonElement Header, JsonElement Claims, string Signed, byte[] Signature)
+/// <summary>A JSON Web Token whose signature and claims are not checked yet.</summary>
+/// <param name="Claims">The claims in their JSON types. The library converts them: a number becomes a name.</param>
+internal sealed record UnverifiedToken(JsonWebToken Jwt, JsonElement Claims)
 {
-    private const int MaxDepth = 16;
-
-    public string? Algorithm => ReadString(Header, "alg");
-
-    public string? KeyId => ReadString(Header, "kid");
-
-    public static bool TryParse(string text, [NotNullWhen(true)] out JsonWebToken? token)
+    /// <returns>False also for an encrypted token.</returns>
+    public static bool TryParse(string text, [NotNullWhen(true)] out UnverifiedToken? token)
     {
         token = null;
-        if (text.Split('.', 4) is not [var header, var claims, var signature])
+        try
+        {
+            var jwt = new JsonWebToken(text);
+            if (jwt.IsEncrypted)
+            {
+                return false;
+            }
+
+            var claims = Base64UrlEncoder.DecodeBytes(jwt.EncodedPayload);
+            DecodeAllStrings(claims);
+            token = new UnverifiedToken(jwt, JsonElement.Parse(claims));
+            return token.Claims.ValueKind == JsonValueKind.Object;
+        }
+        catch (Exception e) when (e is ArgumentException or FormatException or JsonException or InvalidOperationException)
         {
             return false;
         }
-
-        if (!TryDecodeObject(header, out var headerObject)
-            || !TryDecodeObject(claims, out var claimsObject)
-            || !TryDecode(signature, out var signatureBytes))
-        {
-            return false;
-        }
-
-        token = new JsonWebToken(headerObject, claimsObject, text[..^(signature.Length + 1)], signatureBytes);
-        return true;
     }
 
     /// <returns>Null if the claim is missing or is not a string.</returns>
-    public string? GetString(string claim) => ReadString(Claims, claim);
+    public string? GetString(string claim) =>
+        Claims.TryGetProperty(claim, out var value) && value.ValueKind == JsonValueKind.String ? value.GetString() : null;
 
     /// <summary>Accepts the text <c>true</c> too, because some providers write every claim as a text.</summary>
     public bool IsTrue(string claim) =>
@@ -124,52 +120,16 @@ internal sealed record JsonWebToken(JsonElement Header, JsonElement Claims, stri
         return true;
     }
 
-    private static string? ReadString(JsonElement json, string name) =>
-        json.TryGetProperty(name, out var value) && value.ValueKind == JsonValueKind.String ? value.GetString() : null;
-
-    private static bool TryDecodeObject(string part, out JsonElement json)
+    /// <summary>Throws for invalid Unicode now. A JsonElement would throw only when the claim is read.</summary>
+    private static void DecodeAllStrings(byte[] json)
     {
-        json = default;
-        if (!TryDecode(part, out var bytes))
+        var reader = new Utf8JsonReader(json);
+        while (reader.Read())
         {
-            return false;
-        }
-
-        try
-        {
-            // Decode every string now: JsonDocument decodes lazily, and invalid Unicode would throw later.
-            var reader = new Utf8JsonReader(bytes, new JsonReaderOptions { MaxDepth = MaxDepth });
-            while (reader.Read())
+            if (reader.TokenType is JsonTokenType.String or JsonTokenType.PropertyName)
             {
-                if (reader.TokenType is JsonTokenType.String or JsonTokenType.PropertyName)
-                {
-                    _ = reader.GetString();
-                }
+                _ = reader.GetString();
             }
-
-            using var document = JsonDocument.Parse(bytes, new JsonDocumentOptions { MaxDepth = MaxDepth });
-            json = document.RootElement.Clone();
-            return json.ValueKind == JsonValueKind.Object;
-        }
-        catch (Exception e) when (e is JsonException or InvalidOperationException)
-        {
-            return false;
         }
     }
-
-    internal static bool TryDecode(string part, out byte[] bytes)
-    {
-        bytes = [];
-        if (!Base64Url.IsValid(part))
-        {
-            return false;
-        }
-
-        bytes = Base64Url.DecodeFromChars(part);
-        return true;
-    }
-
-    /// <summary>Creates an unsigned token, for use in development.</summary>
-    internal static string CreateUnsigned(string claims) =>
-        $"{Base64Url.EncodeToString("""{"alg":"none"}"""u8)}.{Base64Url.EncodeToString(Encoding.UTF8.GetBytes(claims))}.";
 }
