@@ -70,8 +70,8 @@ public sealed partial class PackagesTests : IDisposable
                 DependenciesOf(library.Value), id => assemblies.Contains(id) && !files.ContainsKey(id)));
         Assert.Equal(
             [
-                "Akka", "Akka.Remote", "Google.Protobuf", "K4os.Compression.LZ4.Streams",
-                "Microsoft.Extensions.Logging", "Milena.Platform", "Milena.TextFiles", "Snappier",
+                "Akka", "Akka.Remote", "Duende.IdentityModel", "Google.Protobuf", "K4os.Compression.LZ4.Streams",
+                "Microsoft.Extensions.Logging", "Milena.OAuth", "Milena.Platform", "Milena.TextFiles", "Snappier",
                 "System.IO.Hashing", "ZstdSharp.Port"
             ],
             DependenciesOf(files["Milena.Client"]).Order(StringComparer.Ordinal));

@@ -60,7 +60,9 @@ internal sealed record SigningKey(string? Id, SecurityKey Key, IReadOnlyList<str
             }
 
             // A token names its algorithm, but only the issuer decides what a key is for.
-            var algorithms = ListAlgorithms(converted, key.Crv).Where(name => key.Alg is null || key.Alg == name).ToList();
+            var algorithms = ListAlgorithms(converted, key.Crv)
+                .Where(name => key.Alg is null || key.Alg == name)
+                .ToList();
             return algorithms.Count > 0 ? new SigningKey(key.Kid, converted, algorithms) : null;
         }
         catch (Exception e) when (e is ArgumentException or CryptographicException)

@@ -26,7 +26,8 @@ internal sealed record UnverifiedToken(JsonWebToken Jwt, JsonElement Claims)
             token = new UnverifiedToken(jwt, JsonElement.Parse(claims));
             return token.Claims.ValueKind == JsonValueKind.Object;
         }
-        catch (Exception e) when (e is ArgumentException or FormatException or JsonException or InvalidOperationException)
+        catch (Exception e)
+            when (e is ArgumentException or FormatException or JsonException or InvalidOperationException)
         {
             return false;
         }
@@ -34,7 +35,9 @@ internal sealed record UnverifiedToken(JsonWebToken Jwt, JsonElement Claims)
 
     /// <returns>Null if the claim is missing or is not a string.</returns>
     public string? GetString(string claim) =>
-        Claims.TryGetProperty(claim, out var value) && value.ValueKind == JsonValueKind.String ? value.GetString() : null;
+        Claims.TryGetProperty(claim, out var value) && value.ValueKind == JsonValueKind.String
+            ? value.GetString()
+            : null;
 
     /// <summary>Accepts the text <c>true</c> too, because some providers write every claim as a text.</summary>
     public bool IsTrue(string claim) =>

@@ -1,6 +1,5 @@
-using System.Net.Http.Headers;
-using System.Text;
-using System.Text.Json;
+using Duende.IdentityModel.Client;
+using Milena.OAuth;
 using Milena.Platform;
 
 namespace Milena.Wire;
@@ -11,9 +10,7 @@ namespace Milena.Wire;
 /// </summary>
 internal sealed class TokenEndpoint(Uri address, string id, string secret, string? scope)
 {
-    private static readonly HttpClient Http = HttpClientFactory.CreateClient(
-        new HttpHandlerOptions(),
-        new HttpClientOptions { Timeout = TimeSpan.FromSeconds(30), MaxResponseBytes = 1 << 20 });
+    private static readonly OAuthClient Provider = new(new HttpHandlerOptions(), TimeSpan.FromSeconds(30));
 
     /// <param name="login">
     /// The options in <c>sasl.jaas.config</c>, where Kafka had the id and the secret before version 4.1.
@@ -42,40 +39,26 @@ internal sealed class TokenEndpoint(Uri address, string id, string secret, strin
     /// <exception cref="IOException">The identity provider returned no token.</exception>
     public async ValueTask<string> GetAsync(CancellationToken cancellation)
     {
-        var form = new Dictionary<string, string> { ["grant_type"] = "client_credentials" };
-        if (scope is not null)
+        using var request = new ClientCredentialsTokenRequest
         {
-            form["scope"] = scope;
-        }
-
-        using var request = new HttpRequestMessage(HttpMethod.Post, address)
-        {
-            Content = new FormUrlEncodedContent(form),
+            RequestUri = address,
+            ClientId = id,
+            ClientSecret = secret,
+            Scope = scope,
         };
-        request.Headers.Authorization = new AuthenticationHeaderValue(
-            "Basic",
-            Convert.ToBase64String(
-                Encoding.UTF8.GetBytes($"{Uri.EscapeDataString(id)}:{Uri.EscapeDataString(secret)}")));
         try
         {
-            using var response = await Http.SendAsync(request, cancellation).ConfigureAwait(false);
-            var body = await response.Content.ReadAsByteArrayAsync(cancellation).ConfigureAwait(false);
-            if (!response.IsSuccessStatusCode)
+            var response = await Provider.SendAsync(request, cancellation).ConfigureAwait(false);
+            if (!response.Http.IsSuccessStatusCode)
             {
-                throw new IOException($"{address} gives '{id}' no token: status {(int)response.StatusCode}.");
+                throw new IOException($"{address} gives '{id}' no token: status {(int)response.Http.StatusCode}.");
             }
 
-            var json = JsonDocument.Parse(body).RootElement;
-            if (json.TryGetProperty("access_token", out var token) && token.GetString() is { Length: > 0 } text)
-            {
-                return text;
-            }
-
-            throw new IOException($"{address} responds without an access_token.");
+            return response["access_token"] ?? throw new IOException($"{address} responds without an access_token.");
         }
-        catch (Exception e) when (e is HttpRequestException or JsonException or InvalidOperationException)
+        catch (OAuthException e)
         {
-            throw new IOException($"{address} gives '{id}' no token: {e.Message}", e);
+            throw new IOException($"'{id}' gets no token: {e.Message}", e);
         }
     }
 }

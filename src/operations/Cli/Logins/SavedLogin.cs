@@ -1,4 +1,5 @@
 using Microsoft.IdentityModel.JsonWebTokens;
+using Milena.OAuth;
 using Milena.Operations.Oidc;
 
 namespace Milena.Cli.Logins;
@@ -68,9 +69,9 @@ internal sealed record SavedLogin(
     public OidcClient CreateClient() => new(Issuer, ClientId, ClientSecret);
 
     /// <exception cref="OidcException">The response lacks the token.</exception>
-    public SavedLogin With(OidcResponse tokens, DateTimeOffset now)
+    public SavedLogin With(OAuthResponse tokens, DateTimeOffset now)
     {
-        var token = tokens.Required(UsesIdToken ? "id_token" : "access_token");
+        var token = OidcClient.GetRequired(tokens, UsesIdToken ? "id_token" : "access_token");
         var claims = UsesIdToken ? ClaimsOf(token) : null;
         var lifetime = GetLifetime(claims, tokens);
         return this with
@@ -89,7 +90,7 @@ internal sealed record SavedLogin(
     /// Returns the token's lifetime. Its absolute expiry time is not used, because the local clock may differ from the
     /// provider's.
     /// </summary>
-    private static TimeSpan GetLifetime(JsonWebToken? claims, OidcResponse tokens)
+    private static TimeSpan GetLifetime(JsonWebToken? claims, OAuthResponse tokens)
     {
         if (claims is not null
             && claims.TryGetPayloadValue<long>("exp", out var expiresAt)
@@ -98,6 +99,6 @@ internal sealed record SavedLogin(
             return TimeSpan.FromSeconds(expiresAt - issuedAt);
         }
 
-        return tokens.Seconds("expires_in") ?? DefaultTokenLifetime;
+        return tokens.GetSeconds("expires_in") ?? DefaultTokenLifetime;
     }
 }

@@ -23,7 +23,7 @@ internal static class SsoKeys
     /// <exception cref="StartupException">A value is missing or invalid.</exception>
     public static SsoSettings Read(Dictionary<string, string> settings)
     {
-        if (!OidcClient.IsSecure(ReadRequired(Issuer)))
+        if (!OidcUrls.IsSecure(ReadRequired(Issuer)))
         {
             throw new StartupException($"{Issuer} takes a URL that begins with https://.");
         }

@@ -1,4 +1,6 @@
 using System.Net;
+using Duende.IdentityModel.Client;
+using Milena.OAuth;
 using Milena.Platform;
 
 namespace Milena.Operations.Oidc;
@@ -8,37 +10,32 @@ namespace Milena.Operations.Oidc;
 /// <see cref="OidcException"/>s.
 /// </summary>
 /// <param name="secret">Null for a public client.</param>
-public sealed class OidcClient(string issuer, string clientId, string? secret)
+internal sealed class OidcClient(string issuer, string clientId, string? secret)
 {
-    /// <summary>Does not follow redirects, which would send a request's secrets to another address.</summary>
-    private static readonly HttpClient Http = HttpClientFactory.CreateClient(
-        new HttpHandlerOptions { FollowsRedirects = false, KeepsCookies = false },
-        new HttpClientOptions { Timeout = ResponseTimeout.FromSeconds(10), MaxResponseBytes = 1 << 20 });
+    private static readonly OAuthClient Provider = new(new HttpHandlerOptions(), ResponseTimeout.FromSeconds(10));
 
-    private volatile OidcResponse? _discovery;
-
-    /// <summary>Whether secrets may go to a URL: it has TLS, or is on this machine.</summary>
-    public static bool IsSecure(string url) =>
-        Uri.TryCreate(url, UriKind.Absolute, out var parsed)
-        && parsed is { Scheme: "https" } or { Scheme: "http", IsLoopback: true };
+    private volatile OAuthResponse? _discovery;
 
     /// <summary>
     /// Returns the standard scopes that the provider advertises. A fixed list would not work: Google rejects
     /// <c>offline_access</c>, while Entra ID and Okta issue no refresh token without it.
     /// </summary>
-    public static string DefaultScopes(OidcResponse discovery)
+    public static string DefaultScopes(OAuthResponse discovery)
     {
         string[] wanted = ["profile", "email", "offline_access"];
         var supported = wanted.Where(scope => discovery.Lists("scopes_supported", scope));
         return string.Join(' ', supported.Prepend("openid"));
     }
 
+    /// <exception cref="OidcException">The member is missing.</exception>
+    public static string GetRequired(OAuthResponse response, string name) =>
+        response[name] ?? throw new OidcException($"The identity provider's response has no {name}.");
+
     /// <summary>Reads the discovery document again.</summary>
-    public async Task<OidcResponse> DiscoverAsync(CancellationToken cancellation)
+    public async Task<OAuthResponse> DiscoverAsync(CancellationToken cancellation)
     {
-        var discovery =
-            await SendAsync($"{issuer.TrimEnd('/')}/.well-known/openid-configuration", form: null, cancellation);
-        if (discovery.Required("issuer") != issuer)
+        var discovery = await GetAsync($"{issuer.TrimEnd('/')}/.well-known/openid-configuration", cancellation);
+        if (GetRequired(discovery, "issuer") != issuer)
         {
             throw new OidcException(
                 $"The identity provider's issuer is '{discovery["issuer"]}', not '{issuer}'. The two must match exactly.");
@@ -55,42 +52,40 @@ public sealed class OidcClient(string issuer, string clientId, string? secret)
 
     /// <returns>The signing keys, as a JSON Web Key Set.</returns>
     public async Task<string> ReadKeysAsync(CancellationToken cancellation) =>
-        (await SendAsync(await GetRequiredEndpointAsync("jwks_uri", cancellation), form: null, cancellation))
-            .ToString();
+        (await GetAsync(await GetRequiredEndpointAsync("jwks_uri", cancellation), cancellation)).Body;
 
     /// <remarks>
     /// The request is not cancellable, because the provider may rotate the refresh token and the new one would be lost.
     /// </remarks>
-    public Task<OidcResponse> RefreshAsync(string refreshToken) =>
-        PostAsync(
-            "token_endpoint",
-            new() { ["grant_type"] = "refresh_token", ["refresh_token"] = refreshToken },
-            CancellationToken.None);
+    public Task<OAuthResponse> RefreshAsync(string refreshToken) =>
+        PostAsync("token_endpoint", new RefreshTokenRequest { RefreshToken = refreshToken }, CancellationToken.None);
 
     /// <summary>Revokes a refresh token (RFC 7009), if the provider can do that.</summary>
     public async Task RevokeAsync(string? refreshToken)
     {
         const string Endpoint = "revocation_endpoint";
-        if (refreshToken is not null && await FindEndpointAsync(Endpoint, CancellationToken.None) is not null)
+        if (!string.IsNullOrWhiteSpace(refreshToken)
+            && await FindEndpointAsync(Endpoint, CancellationToken.None) is not null)
         {
-            await PostAsync(
-                Endpoint,
-                new() { ["token"] = refreshToken, ["token_type_hint"] = "refresh_token" },
-                CancellationToken.None);
+            var request = new TokenRevocationRequest { Token = refreshToken, TokenTypeHint = "refresh_token" };
+            await PostAsync(Endpoint, request, CancellationToken.None);
         }
     }
 
-    /// <summary>Sends a form with the client's credentials to an endpoint of the discovery document.</summary>
-    public async Task<OidcResponse> PostAsync(
-        string endpoint, Dictionary<string, string> form, CancellationToken cancellation)
+    /// <summary>Sends a request with the client's credentials to an endpoint of the discovery document.</summary>
+    public async Task<OAuthResponse> PostAsync(string endpoint, ProtocolRequest request, CancellationToken cancellation)
     {
-        var authenticated = new Dictionary<string, string>(form) { ["client_id"] = clientId };
-        if (secret is not null)
+        request.ClientId = clientId;
+        request.ClientSecret = secret;
+        request.ClientCredentialStyle = ClientCredentialStyle.PostBody;
+        var url = await GetRequiredEndpointAsync(endpoint, cancellation);
+        var response = await SendAsync(url, request, cancellation);
+        if (!IsTemporaryFailure(response) && response["error"] is { } error)
         {
-            authenticated["client_secret"] = secret;
+            throw new OidcException(response.Hide(Explain(error, response["error_description"])), error);
         }
 
-        return await SendAsync(await GetRequiredEndpointAsync(endpoint, cancellation), authenticated, cancellation);
+        return RequireResult(url, response);
     }
 
     /// <summary>Builds a message for an OAuth error, with a hint about its usual cause.</summary>
@@ -117,54 +112,44 @@ public sealed class OidcClient(string issuer, string clientId, string? secret)
         return redactor.Hide(text);
     }
 
+    private static bool IsTemporaryFailure(OAuthResponse response) =>
+        response.Http.StatusCode is HttpStatusCode.TooManyRequests or >= HttpStatusCode.InternalServerError;
+
     private async Task<string> GetRequiredEndpointAsync(string name, CancellationToken cancellation) =>
         await FindEndpointAsync(name, cancellation)
         ?? throw new OidcException($"The identity provider {issuer} has no {name}.");
 
-    private async Task<OidcResponse> SendAsync(
-        string url, Dictionary<string, string>? form, CancellationToken cancellation)
+    private async Task<OAuthResponse> GetAsync(string url, CancellationToken cancellation) =>
+        RequireResult(url, await SendAsync(url, new ProtocolRequest(), cancellation));
+
+    private async Task<OAuthResponse> SendAsync(string url, ProtocolRequest request, CancellationToken cancellation)
     {
-        if (!IsSecure(url))
+        if (!OidcUrls.IsSecure(url))
         {
             throw new OidcException($"The identity provider's address must begin with https://, unlike '{Hide(url)}'.");
         }
 
+        request.RequestUri = new Uri(url);
         try
         {
-            using var response = await (form is null
-                ? Http.GetAsync(url, cancellation)
-                : Http.PostAsync(url, new FormUrlEncodedContent(form), cancellation));
-            var bytes = await response.Content.ReadAsByteArrayAsync(cancellation);
-            var body = OidcResponse.Parse(bytes is [] ? [.. "{}"u8] : bytes);
-            var isTemporary =
-                response.StatusCode is HttpStatusCode.TooManyRequests or >= HttpStatusCode.InternalServerError;
-            if (form is not null && !isTemporary && body?["error"] is { } error)
-            {
-                string?[] sent =
-                [
-                    form.GetValueOrDefault("refresh_token"),
-                    form.GetValueOrDefault("token"),
-                    form.GetValueOrDefault("device_code"),
-                ];
-                throw new OidcException(Hide(Explain(error, body["error_description"]), sent), error);
-            }
-
-            if (response.IsSuccessStatusCode && body is not null)
-            {
-                return body;
-            }
-
-            var advice = isTemporary ? "Try again later." : "Check the issuer's URL.";
-            throw new OidcException(
-                $"The identity provider gives no result at {Hide(url)} (status {(int)response.StatusCode}). {advice}");
+            return await Provider.SendAsync(request, cancellation);
         }
-        catch (Exception e)
-            when (e is HttpRequestException or OperationCanceledException && !cancellation.IsCancellationRequested)
+        catch (OAuthException e)
         {
-            var reason = e is HttpRequestException
-                ? e.GetBaseException().Message.TrimEnd('.')
-                : $"no response within {Http.Timeout.TotalSeconds} s";
-            throw new OidcException(Hide($"The identity provider {issuer} cannot be reached: {reason}."));
+            throw new OidcException($"The identity provider {e.Message}");
         }
+    }
+
+    private OAuthResponse RequireResult(string url, OAuthResponse response)
+    {
+        // A revocation succeeds with an empty body.
+        if (response.Http.IsSuccessStatusCode && (response.IsJsonObject || response.Body.Length == 0))
+        {
+            return response;
+        }
+
+        var advice = IsTemporaryFailure(response) ? "Try again later." : "Check the issuer's URL.";
+        throw new OidcException(
+            $"The identity provider gives no result at {Hide(url)} (status {(int)response.Http.StatusCode}). {advice}");
     }
 }

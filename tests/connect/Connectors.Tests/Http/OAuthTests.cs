@@ -60,6 +60,35 @@ public sealed class OAuthTests
         Assert.Equal("t1", await SaslOptions.From(settings.GetValueOrDefault, "OAUTHBEARER").Token!(default));
     }
 
+    [Theory]
+    [InlineData(400, "responded with 400 Bad Request: You sent [hidden]")]
+    [InlineData(307, "responded with 307")]
+    [InlineData(200, "is no JSON with an access token")]
+    public async Task A_response_without_a_token_is_not_followed_and_reveals_no_secret(int status, string expected)
+    {
+        await using var service = await TestService.StartAsync(
+            _ => new TestResponse($"You sent {Secret}", status, null, ("Location", "/moved")));
+        await using var sink = await StartSinkAsync(service);
+
+        var error = await Assert.ThrowsAsync<ConnectException>(() => sink.PutAsync(TestSink.Record(0, "a")));
+
+        Assert.Contains(expected, error.Message, StringComparison.Ordinal);
+        Assert.DoesNotContain(Secret, error.Message, StringComparison.Ordinal);
+        Assert.All(service.Requests, request => Assert.Equal("/token", request.Path));
+    }
+
+    [Fact]
+    public async Task A_response_above_the_limit_ends_the_task()
+    {
+        await using var service = await TestService.StartAsync(
+            _ => new TestResponse($$"""{"access_token": "{{new string('t', 1 << 20)}}"}"""));
+        await using var sink = await StartSinkAsync(service);
+
+        var error = await Assert.ThrowsAsync<ConnectException>(() => sink.PutAsync(TestSink.Record(0, "a")));
+
+        Assert.Contains("more than 1 MiB", error.Message, StringComparison.Ordinal);
+    }
+
     private static Task<TestSink> StartSinkAsync(TestService service) => TestSink.StartAsync(
         new HttpSinkConnector(),
         ("http.url", service.Address.ToString()),
@@ -86,7 +115,8 @@ public sealed class OAuthTests
             }
 
             tokens++;
-            return new TestResponse($$"""{"access_token": "t{{tokens}}"}""");
+            // Some services name a charset that .NET does not know.
+            return new TestResponse($$"""{"access_token": "t{{tokens}}"}""", 200, "application/json; charset=utf8");
         });
     }
 }

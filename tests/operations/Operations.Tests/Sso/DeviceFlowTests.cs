@@ -1,5 +1,6 @@
 using Microsoft.AspNetCore.Http;
 using Milena.Cli.Logins;
+using Milena.OAuth;
 using Milena.Operations.Oidc;
 using Milena.Support;
 
@@ -29,7 +30,7 @@ public sealed class DeviceFlowTests
         Assert.Contains(expected, failure.Message, StringComparison.Ordinal);
     }
 
-    private async Task<OidcResponse> RunAsync(params string[] errors)
+    private async Task<OAuthResponse> RunAsync(params string[] errors)
     {
         var pending = new Queue<string>(errors);
         await using var provider = await MockHttpServer.StartAsync(async context =>

@@ -1,6 +1,5 @@
-using System.Globalization;
 using System.Text;
-using System.Text.Json;
+using Milena.OAuth;
 
 namespace Milena.Connectors.Http;
 
@@ -10,8 +9,6 @@ namespace Milena.Connectors.Http;
 /// </summary>
 internal sealed class Authorization : IDisposable
 {
-    private const int MaxTokenResponseBytes = 1 << 20;
-
     /// <summary>The lifetime assumed for a token if the service does not state one.</summary>
     private static readonly TimeSpan DefaultLifetime = TimeSpan.FromMinutes(5);
 
@@ -21,7 +18,7 @@ internal sealed class Authorization : IDisposable
     private static readonly TimeSpan RenewalMargin = TimeSpan.FromSeconds(30);
 
     private readonly string? _header;
-    private readonly ServiceCaller? _caller;
+    private readonly OAuthClient? _provider;
     private TokenSource? _source;
     private string? _token;
     private long _renewAtMs;
@@ -30,15 +27,9 @@ internal sealed class Authorization : IDisposable
     {
         _header = header;
         _source = source;
-        if (source is not null)
+        if (options is not null)
         {
-            var tokenOptions = options! with
-            {
-                FollowsRedirects = false,
-                MaxResponseBytes = MaxTokenResponseBytes,
-                LimitSetting = "for tokens",
-            };
-            _caller = new ServiceCaller(tokenOptions, None);
+            _provider = new OAuthClient(options.ToHandlerOptions(), options.ConnectTimeout + options.ResponseTimeout);
         }
     }
 
@@ -46,10 +37,8 @@ internal sealed class Authorization : IDisposable
 
     public bool CanRenew => _source is not null;
 
-    public static Authorization Basic(string user, string password) => Fixed(BasicHeader(user, password));
-
-    public static string BasicHeader(string user, string password) =>
-        $"Basic {Convert.ToBase64String(Encoding.UTF8.GetBytes($"{user}:{password}"))}";
+    public static Authorization Basic(string user, string password) =>
+        Fixed($"Basic {Convert.ToBase64String(Encoding.UTF8.GetBytes($"{user}:{password}"))}");
 
     public static Authorization Fixed(string header) => new(header.Trim(), source: null, options: null);
 
@@ -75,11 +64,23 @@ internal sealed class Authorization : IDisposable
     /// <summary>Discards the token, so that the next request fetches a new one.</summary>
     public void DiscardToken() => _token = null;
 
-    public void Dispose() => _caller?.Dispose();
+    public void Dispose() => _provider?.Dispose();
+
+    /// <summary>Describes a response in a task's status, without the secrets that it quotes.</summary>
+    private static HttpResponse Describe(OAuthResponse response, Uri address) => new(
+        (int)response.Http.StatusCode,
+        response.Http.ReasonPhrase ?? "",
+        ServiceCaller.GetOrigin(address),
+        response.Http.Content.Headers.ContentType?.MediaType,
+        Charset: null,
+        Encoding.UTF8.GetBytes(response.Hide(response.Body)),
+        HttpRetry.RetryAfterOf(response.Http),
+        address,
+        NextLink: null);
 
     /// <summary>
-    /// Fetches a token. If the request fails, the next attempt uses <see cref="TokenSource.OtherHeader"/>. Once a
-    /// request has succeeded, only the header that worked is used.
+    /// Fetches a token. If the request fails, the next attempt uses <see cref="TokenSource.CreateOtherRequest"/>. Once
+    /// a request has succeeded, only the form that worked is used.
     /// </summary>
     private async Task RenewTokenAsync(TokenSource source, CancellationToken cancellation)
     {
@@ -87,9 +88,13 @@ internal sealed class Authorization : IDisposable
         {
             await FetchTokenAsync(source, cancellation);
         }
-        catch (ConnectException e) when (source.OtherHeader is not null)
+        catch (ConnectException e) when (source.CreateOtherRequest is not null)
         {
-            source = source with { Header = source.OtherHeader, OtherHeader = source.Header };
+            source = source with
+            {
+                CreateRequest = source.CreateOtherRequest,
+                CreateOtherRequest = source.CreateRequest,
+            };
             _source = source;
             if (e is RetriableException)
             {
@@ -99,102 +104,36 @@ internal sealed class Authorization : IDisposable
             await FetchTokenAsync(source, cancellation);
         }
 
-        _source = source with { OtherHeader = null };
+        _source = source with { CreateOtherRequest = null };
     }
 
     private async Task FetchTokenAsync(TokenSource source, CancellationToken cancellation)
     {
-        var response = await _caller!.SendAsync(source.ToCall(), cancellation);
-        if (!response.IsSuccess)
+        const string Failure = "No access token: ";
+        using var request = source.CreateRequest();
+        OAuthResponse response;
+        try
         {
-            throw response.ToError("No access token: ");
+            response = await _provider!.SendAsync(request, cancellation);
+        }
+        catch (OAuthException e)
+        {
+            var message = Failure + e.Message;
+            throw e.IsTemporary ? new RetriableException(message, e) : new ConnectException(message, e);
         }
 
-        using var json = response.ReadJson();
-        if (json.RootElement.ValueKind != JsonValueKind.Object
-            || !json.RootElement.TryGetProperty(source.TokenProperty, out var token)
-            || token.ValueKind != JsonValueKind.String)
+        var address = request.RequestUri!;
+        if (!response.Http.IsSuccessStatusCode)
         {
-            throw new ConnectException(
-                $"The response of {response.Service} has no access token '{source.TokenProperty}'.");
+            throw Describe(response, address).ToError(Failure);
         }
 
-        var lifetime = ReadLifetime(json.RootElement);
+        // The body of a success is not quoted, because it may hold a token.
+        _token = response[source.TokenProperty] ?? throw new ConnectException(
+            $"The response of {ServiceCaller.GetOrigin(address)} is no JSON with an access token '{source.TokenProperty}'.");
+        var statedLifetime = response.GetSeconds("expires_in") ?? TimeSpan.Zero;
+        var lifetime = statedLifetime > TimeSpan.Zero ? statedLifetime : DefaultLifetime;
         var renewAfter = lifetime > 2 * RenewalMargin ? lifetime - RenewalMargin : lifetime / 2;
-        _token = token.GetString();
         _renewAtMs = Environment.TickCount64 + (long)renewAfter.TotalMilliseconds;
-    }
-
-    private static TimeSpan ReadLifetime(JsonElement response)
-    {
-        if (response.TryGetProperty("expires_in", out var expiresIn)
-            && double.TryParse(expiresIn.ToString(), NumberStyles.Float, CultureInfo.InvariantCulture, out var seconds)
-            && seconds is > 0 and < int.MaxValue)
-        {
-            return TimeSpan.FromSeconds(seconds);
-        }
-
-        return DefaultLifetime;
-    }
-}
-
-/// <summary>How a token is requested.</summary>
-/// <param name="Body">A form or JSON.</param>
-/// <param name="TokenProperty">The property of the JSON response that holds the token.</param>
-internal sealed record TokenSource(Uri Address, string Body, string MediaType, string? Header, string TokenProperty)
-{
-    /// <summary>The header to try if <see cref="Header"/> fails; null for none.</summary>
-    public string? OtherHeader { get; init; }
-
-    /// <summary>Creates an OAuth 2.0 client credentials request. The form's field names can be overridden.</summary>
-    /// <param name="isInHeader">
-    /// Whether id and secret are sent in the header <c>Authorization</c>, and not in the form.
-    /// </param>
-    public static TokenSource ClientCredentials(
-        Uri address,
-        string id,
-        string secret,
-        string? scope,
-        bool isInHeader,
-        string tokenProperty = "access_token",
-        string idName = "client_id",
-        string secretName = "client_secret",
-        string grantName = "grant_type",
-        string grant = "client_credentials")
-    {
-        List<(string Name, string Value)> form = [(grantName, grant)];
-        if (!string.IsNullOrWhiteSpace(scope))
-        {
-            form.Add(("scope", scope));
-        }
-
-        if (!isInHeader)
-        {
-            form.AddRange([(idName, id), (secretName, secret)]);
-        }
-
-        // RFC 6749, 2.3.1 requires the ID and the secret to be form-encoded in the header too. Some services do not
-        // decode them, so the unencoded header is kept as a fallback.
-        var encoded = Authorization.BasicHeader(Uri.EscapeDataString(id), Uri.EscapeDataString(secret));
-        var unencoded = Authorization.BasicHeader(id, secret);
-        var header = isInHeader ? encoded : null;
-        var fields = form.Select(entry => $"{Uri.EscapeDataString(entry.Name)}={Uri.EscapeDataString(entry.Value)}");
-        var body = string.Join('&', fields);
-        return new TokenSource(address, body, "application/x-www-form-urlencoded", header, tokenProperty)
-        {
-            OtherHeader = isInHeader && unencoded != encoded ? unencoded : null,
-        };
-    }
-
-    public HttpCall ToCall()
-    {
-        List<KeyValuePair<string, string>> headers =
-            [new("Content-Type", MediaType), new("Accept", "application/json")];
-        if (Header is not null)
-        {
-            headers.Add(new("Authorization", Header));
-        }
-
-        return new HttpCall(HttpMethod.Post, Address) { Headers = headers, Body = Encoding.UTF8.GetBytes(Body) };
     }
 }

@@ -29,6 +29,18 @@ internal sealed record HttpCallerOptions(
 
     /// <summary>Whether a larger response is truncated instead of being an error.</summary>
     public bool TruncatesResponses { get; init; }
+
+    public HttpHandlerOptions ToHandlerOptions() => new()
+    {
+        Decompression = DecompressionMethods.All,
+        ConnectTimeout = ConnectTimeout,
+        ConnectionLifetime = ConnectionTtl,
+        Proxy = Proxy,
+        UsesSystemProxy = false,
+        SendsUtf8Headers = true,
+        KeepsCookies = false,
+        Tls = TrustsAll ? HttpClientFactory.CreateUnverifiedTls() : null,
+    };
 }
 
 /// <summary>Sends requests to one service, and converts failures to exceptions with readable messages.</summary>
@@ -44,19 +56,8 @@ internal sealed class ServiceCaller : IDisposable
     {
         _options = options;
         _authorization = authorization;
-        var handlerOptions = new HttpHandlerOptions
-        {
-            Decompression = DecompressionMethods.All,
-            ConnectTimeout = options.ConnectTimeout,
-            ConnectionLifetime = options.ConnectionTtl,
-            Proxy = options.Proxy,
-            UsesSystemProxy = false,
-            SendsUtf8Headers = true,
-            KeepsCookies = false,
-            Tls = options.TrustsAll ? HttpClientFactory.CreateUnverifiedTls() : null,
-        };
         _client = HttpClientFactory.CreateClient(
-            handlerOptions, new HttpClientOptions { Timeout = Timeout.InfiniteTimeSpan });
+            options.ToHandlerOptions(), new HttpClientOptions { Timeout = Timeout.InfiniteTimeSpan });
     }
 
     /// <summary>Returns the scheme, host and port of a URL.</summary>

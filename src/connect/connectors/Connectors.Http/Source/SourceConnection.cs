@@ -54,10 +54,8 @@ internal static class SourceConnection
         };
     }
 
-    private static TokenSource ReadTokenEndpoint(ConfigValues config) => new(
-        Address: Addresses.Parse(SourceKeys.TokenUrl, config.GetString(SourceKeys.TokenUrl)),
-        Body: config.GetString(SourceKeys.TokenPayload),
-        MediaType: "application/json",
-        Header: null,
-        TokenProperty: config.GetString(SourceKeys.TokenPath));
+    private static TokenSource ReadTokenEndpoint(ConfigValues config) => TokenSource.Json(
+        Addresses.Parse(SourceKeys.TokenUrl, config.GetString(SourceKeys.TokenUrl)),
+        config.GetString(SourceKeys.TokenPayload),
+        config.GetString(SourceKeys.TokenPath));
 }

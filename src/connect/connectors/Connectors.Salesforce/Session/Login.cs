@@ -1,5 +1,7 @@
 using System.Security.Cryptography;
 using System.Security.Cryptography.X509Certificates;
+using Duende.IdentityModel;
+using Duende.IdentityModel.Client;
 using Microsoft.IdentityModel.JsonWebTokens;
 using Microsoft.IdentityModel.Tokens;
 using Milena.TextFiles;
@@ -7,8 +9,8 @@ using Milena.TextFiles;
 namespace Milena.Connectors.Salesforce;
 
 /// <summary>Requests a session from Salesforce with one of three OAuth 2.0 grants.</summary>
-/// <param name="Form">Builds the form for each login, because an assertion is valid only for minutes.</param>
-internal sealed record Login(Uri Address, Func<DateTimeOffset, IReadOnlyList<KeyValuePair<string, string>>> Form)
+/// <param name="CreateRequest">Is called for each login, because an assertion is valid only for minutes.</param>
+internal sealed record Login(Uri Address, Func<DateTimeOffset, TokenRequest> CreateRequest)
 {
     private const int MinKeyBits = 2048;
 
@@ -32,25 +34,35 @@ internal sealed record Login(Uri Address, Func<DateTimeOffset, IReadOnlyList<Key
                     $"The key has {key.KeySize} bits, and needs at least {MinKeyBits} ({SalesforceKeys.KeyStore}).");
             }
 
-            return new Login(address, now => CreateAssertionForm(client, user, audience, key, now));
+            return new Login(address, now => new TokenRequest
+            {
+                GrantType = OidcConstants.GrantTypes.JwtBearer,
+                Parameters = { { "assertion", CreateAssertion(client, user, audience, key, now) } },
+            });
         }
 
-        var usesPassword = grant != SalesforceKeys.ClientGrant;
-        var grantType = usesPassword ? "password" : "client_credentials";
-        List<KeyValuePair<string, string>> form =
-        [
-            new("grant_type", grantType),
-            new("client_id", client),
-            new("client_secret", config.GetString(SalesforceKeys.ClientSecret)),
-        ];
-        if (usesPassword)
+        var secret = config.GetString(SalesforceKeys.ClientSecret);
+        if (grant == SalesforceKeys.ClientGrant)
         {
-            form.Add(new("username", config.GetString(SalesforceKeys.User)));
-            form.Add(
-                new("password", config.GetString(SalesforceKeys.Secret) + config.Find(SalesforceKeys.SecurityToken)));
+            return new Login(address, _ => AddClient(new ClientCredentialsTokenRequest()));
         }
 
-        return new Login(address, _ => form);
+        var name = config.GetString(SalesforceKeys.User);
+        if (string.IsNullOrWhiteSpace(name))
+        {
+            throw new ConfigException($"A login by password needs {SalesforceKeys.User}.");
+        }
+
+        var password = config.GetString(SalesforceKeys.Secret) + config.Find(SalesforceKeys.SecurityToken);
+        return new Login(address, _ => AddClient(new PasswordTokenRequest { UserName = name, Password = password }));
+
+        TokenRequest AddClient(TokenRequest request)
+        {
+            request.ClientId = client;
+            request.ClientSecret = secret;
+            request.ClientCredentialStyle = ClientCredentialStyle.PostBody;
+            return request;
+        }
     }
 
     private static string InferGrant(ConfigValues config)
@@ -79,8 +91,7 @@ internal sealed record Login(Uri Address, Func<DateTimeOffset, IReadOnlyList<Key
         return isSandbox ? "https://test.salesforce.com" : "https://login.salesforce.com";
     }
 
-    private static KeyValuePair<string, string>[] CreateAssertionForm(
-        string client, string user, string audience, RSA key, DateTimeOffset now)
+    private static string CreateAssertion(string client, string user, string audience, RSA key, DateTimeOffset now)
     {
         var claims = new SecurityTokenDescriptor
         {
@@ -94,8 +105,7 @@ internal sealed record Login(Uri Address, Func<DateTimeOffset, IReadOnlyList<Key
                 CryptoProviderFactory = new CryptoProviderFactory { CacheSignatureProviders = false },
             },
         };
-        var assertion = new JsonWebTokenHandler { SetDefaultTimesOnTokenCreation = false }.CreateToken(claims);
-        return [new("grant_type", "urn:ietf:params:oauth:grant-type:jwt-bearer"), new("assertion", assertion)];
+        return new JsonWebTokenHandler { SetDefaultTimesOnTokenCreation = false }.CreateToken(claims);
     }
 
     private static RSA ReadKey(string path, string? secret)

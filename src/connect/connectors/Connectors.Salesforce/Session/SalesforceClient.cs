@@ -2,6 +2,7 @@ using System.Net;
 using System.Net.Http.Headers;
 using System.Text;
 using System.Text.Json;
+using Milena.OAuth;
 using Milena.Platform;
 
 namespace Milena.Connectors.Salesforce;
@@ -14,6 +15,7 @@ internal sealed class SalesforceClient : IDisposable
 
     private readonly Login _login;
     private readonly HttpClient _http;
+    private readonly OAuthClient _provider;
     private readonly TimeSpan _timeout;
     private readonly string _configuredVersion;
     private Uri? _instance;
@@ -41,6 +43,7 @@ internal sealed class SalesforceClient : IDisposable
         _http = HttpClientFactory.CreateClient(
             handlerOptions,
             new HttpClientOptions { Timeout = Timeout.InfiniteTimeSpan, MaxResponseBytes = MaxResponseBytes });
+        _provider = new OAuthClient(handlerOptions, _timeout);
     }
 
     /// <summary>Salesforce's clock at the last response. Changes are read up to this time.</summary>
@@ -114,31 +117,42 @@ internal sealed class SalesforceClient : IDisposable
     /// <summary>Discards the session, so that the next request logs in again.</summary>
     public void EndSession() => _token = null;
 
-    public void Dispose() => _http.Dispose();
+    public void Dispose()
+    {
+        _http.Dispose();
+        _provider.Dispose();
+    }
 
     private async Task LogInAsync(CancellationToken cancellation)
     {
-        using var request = new HttpRequestMessage(HttpMethod.Post, _login.Address)
-        {
-            Content = new FormUrlEncodedContent(_login.Form(DateTimeOffset.UtcNow))
-        };
+        const string Failure = "No login: ";
+        using var request = _login.CreateRequest(DateTimeOffset.UtcNow);
+        request.RequestUri = _login.Address;
+        OAuthResponse response;
         try
         {
-            using var response = await SendAndParseAsync(request, _timeout, cancellation);
-            _token = response.RootElement.GetProperty("access_token").GetString();
-            _instance = new Uri(response.RootElement.GetProperty("instance_url").GetString()!);
+            response = await _provider.SendAsync(request, cancellation);
         }
-        catch (SalesforceException e)
+        catch (OAuthException e)
         {
-            throw e.IsTransient ? e.ToRetriable("No login: ") : new ConnectException($"No login: {e.Message}", e);
+            var message = Failure + e.Message;
+            throw e.IsTemporary ? new RetriableException(message, e) : new ConnectException(message, e);
         }
-        catch (Exception e)
-            when (e is KeyNotFoundException or InvalidOperationException or UriFormatException or ArgumentNullException)
+
+        if (!response.Http.IsSuccessStatusCode)
+        {
+            var error = SalesforceException.From(response.Http, response.Hide(response.Body));
+            throw error.IsTransient ? error.ToRetriable(Failure) : new ConnectException(Failure + error.Message, error);
+        }
+
+        if (response["access_token"] is not { } token
+            || !Uri.TryCreate(response["instance_url"], UriKind.Absolute, out _instance))
         {
             throw new ConnectException(
-                $"{_login.Address.Authority} responds to a login with no session. {SalesforceKeys.Instance} must be an address of Salesforce.",
-                e);
+                $"{_login.Address.Authority} responds to a login with no session. {SalesforceKeys.Instance} must be an address of Salesforce.");
         }
+
+        _token = token;
     }
 
     private async Task<JsonDocument> SendAndParseAsync(
