@@ -98,7 +98,6 @@ internal sealed class KafkaPortsService(
             Brokers = BrokerSecurity.FindPlainLogin(configuration),
             Directory = directory,
             Settings = configuration.Kafka,
-            HasStrictTokens = configuration.IsStrict,
             Delegated = TokenHandlers.TokensOf(broker),
             InterBrokerListener = BrokerSecurity.FindInterBrokerListener(configuration)?.Name,
         };

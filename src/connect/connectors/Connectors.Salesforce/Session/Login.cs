@@ -1,16 +1,19 @@
-using System.Buffers.Text;
 using System.Security.Cryptography;
 using System.Security.Cryptography.X509Certificates;
-using System.Text;
-using System.Text.Json;
+using Duende.IdentityModel;
+using Duende.IdentityModel.Client;
+using Microsoft.IdentityModel.JsonWebTokens;
+using Microsoft.IdentityModel.Tokens;
 using Milena.TextFiles;
 
 namespace Milena.Connectors.Salesforce;
 
 /// <summary>Requests a session from Salesforce with one of three OAuth 2.0 grants.</summary>
-/// <param name="Form">Builds the form for each login, because an assertion is valid only for minutes.</param>
-internal sealed record Login(Uri Address, Func<DateTimeOffset, IReadOnlyList<KeyValuePair<string, string>>> Form)
+/// <param name="CreateRequest">Is called for each login, because an assertion is valid only for minutes.</param>
+internal sealed record Login(Uri Address, Func<DateTimeOffset, TokenRequest> CreateRequest)
 {
+    private const int MinKeyBits = 2048;
+
     private static readonly TimeSpan AssertionLifetime = TimeSpan.FromMinutes(3);
 
     /// <exception cref="ConfigException">A setting is missing or wrong.</exception>
@@ -25,25 +28,41 @@ internal sealed record Login(Uri Address, Func<DateTimeOffset, IReadOnlyList<Key
             var user = config.GetString(SalesforceKeys.User);
             var audience = config.Find(SalesforceKeys.Audience) ?? GetDefaultAudience(instance);
             var key = ReadKey(config.GetString(SalesforceKeys.KeyStore), config.Find(SalesforceKeys.KeyStoreSecret));
-            return new Login(address, now => CreateAssertionForm(client, user, audience, key, now));
+            if (key.KeySize < MinKeyBits)
+            {
+                throw new ConfigException(
+                    $"The key has {key.KeySize} bits, and needs at least {MinKeyBits} ({SalesforceKeys.KeyStore}).");
+            }
+
+            return new Login(address, now => new TokenRequest
+            {
+                GrantType = OidcConstants.GrantTypes.JwtBearer,
+                Parameters = { { "assertion", CreateAssertion(client, user, audience, key, now) } },
+            });
         }
 
-        var usesPassword = grant != SalesforceKeys.ClientGrant;
-        var grantType = usesPassword ? "password" : "client_credentials";
-        List<KeyValuePair<string, string>> form =
-        [
-            new("grant_type", grantType),
-            new("client_id", client),
-            new("client_secret", config.GetString(SalesforceKeys.ClientSecret)),
-        ];
-        if (usesPassword)
+        var secret = config.GetString(SalesforceKeys.ClientSecret);
+        if (grant == SalesforceKeys.ClientGrant)
         {
-            form.Add(new("username", config.GetString(SalesforceKeys.User)));
-            form.Add(
-                new("password", config.GetString(SalesforceKeys.Secret) + config.Find(SalesforceKeys.SecurityToken)));
+            return new Login(address, _ => AddClient(new ClientCredentialsTokenRequest()));
         }
 
-        return new Login(address, _ => form);
+        var name = config.GetString(SalesforceKeys.User);
+        if (string.IsNullOrWhiteSpace(name))
+        {
+            throw new ConfigException($"A login by password needs {SalesforceKeys.User}.");
+        }
+
+        var password = config.GetString(SalesforceKeys.Secret) + config.Find(SalesforceKeys.SecurityToken);
+        return new Login(address, _ => AddClient(new PasswordTokenRequest { UserName = name, Password = password }));
+
+        TokenRequest AddClient(TokenRequest request)
+        {
+            request.ClientId = client;
+            request.ClientSecret = secret;
+            request.ClientCredentialStyle = ClientCredentialStyle.PostBody;
+            return request;
+        }
     }
 
     private static string InferGrant(ConfigValues config)
@@ -72,27 +91,22 @@ internal sealed record Login(Uri Address, Func<DateTimeOffset, IReadOnlyList<Key
         return isSandbox ? "https://test.salesforce.com" : "https://login.salesforce.com";
     }
 
-    private static KeyValuePair<string, string>[] CreateAssertionForm(
-        string client, string user, string audience, RSA key, DateTimeOffset now)
+    private static string CreateAssertion(string client, string user, string audience, RSA key, DateTimeOffset now)
     {
-        var claims = new Dictionary<string, object>
+        var claims = new SecurityTokenDescriptor
         {
-            ["iss"] = client,
-            ["sub"] = user,
-            ["aud"] = audience,
-            ["exp"] = (now + AssertionLifetime).ToUnixTimeSeconds()
+            Issuer = client,
+            Audience = audience,
+            Claims = new Dictionary<string, object> { ["sub"] = user },
+            Expires = (now + AssertionLifetime).UtcDateTime,
+            SigningCredentials = new SigningCredentials(new RsaSecurityKey(key), SecurityAlgorithms.RsaSha256)
+            {
+                // The library's cache would keep the private key after the task has stopped.
+                CryptoProviderFactory = new CryptoProviderFactory { CacheSignatureProviders = false },
+            },
         };
-        var signed = $"{EncodeBase64Url("""{"alg":"RS256"}"""u8)}.{EncodeBase64Url(JsonSerializer.SerializeToUtf8Bytes(claims))}";
-        var signature = key.SignData(
-            Encoding.ASCII.GetBytes(signed), HashAlgorithmName.SHA256, RSASignaturePadding.Pkcs1);
-        return
-        [
-            new("grant_type", "urn:ietf:params:oauth:grant-type:jwt-bearer"),
-            new("assertion", $"{signed}.{EncodeBase64Url(signature)}"),
-        ];
+        return new JsonWebTokenHandler { SetDefaultTimesOnTokenCreation = false }.CreateToken(claims);
     }
-
-    private static string EncodeBase64Url(ReadOnlySpan<byte> bytes) => Base64Url.EncodeToString(bytes);
 
     private static RSA ReadKey(string path, string? secret)
     {
