@@ -1,13 +1,51 @@
 using Milena.Broker.Producing;
+using Milena.Metadata.Image;
 using Milena.SchemaRegistry;
 using Milena.Schemas;
 
 namespace Milena.Data.Modules;
 
 /// <summary>Validates records for the broker against this node's copy of the schema registry.</summary>
-/// <param name="requiresEncryption">Whether a schema must encrypt what the newest of its subject encrypts.</param>
-internal sealed class RecordSchemas(SchemasService schemas, bool requiresEncryption) : IRecordSchemas
+/// <param name="metadata">Null on a node without a broker, which checks no records.</param>
+internal sealed class RecordSchemas(SchemasService schemas, MetadataStore? metadata) : IRecordSchemas
 {
+    private const string KeysTopic = RegistryOptions.DefaultTopic + "_keys";
+
+    private volatile Reading? _reading;
+
+    /// <summary>The outcome of the attempts to read one incarnation of the schemas' topic.</summary>
+    private sealed record Reading(Guid TopicId, bool HasSucceeded);
+
+    public bool ChecksEncryption(string topic)
+    {
+        if (metadata?.Current.FindTopic(RegistryOptions.DefaultTopic) is null
+            || topic is RegistryOptions.DefaultTopic or KeysTopic)
+        {
+            return false;
+        }
+
+        return MustWaitForSchemas() || MayEncryptRecordsOf(topic);
+    }
+
+    public string? FindPlaintext(
+        string topic, bool isKey, ReadOnlySpan<byte> header, ReadOnlySpan<byte> data, out bool mayPassLater)
+    {
+        // A newer version, or the first read of the schemas, can change every result.
+        mayPassLater = true;
+        try
+        {
+            var problem = MustWaitForSchemas()
+                ? "The broker has not read the schemas yet."
+                : new EncryptionCheck(schemas.OpenForReading(), topic, isKey).FindProblem(header, data);
+            mayPassLater = problem is not null;
+            return problem;
+        }
+        catch (RegistryException e)
+        {
+            return $"The schema of the {(isKey ? "key" : "value")} cannot be used: {e.Message}";
+        }
+    }
+
     public string? FindProblem(
         SchemaRequirement demand, ReadOnlySpan<byte> header, ReadOnlySpan<byte> data, out bool mayPassLater)
     {
@@ -31,12 +69,6 @@ internal sealed class RecordSchemas(SchemasService schemas, bool requiresEncrypt
                 return $"The {part} names schema {FormatSchemaId(frame!)}, which is not registered{underSubject}.";
             }
 
-            if (requiresEncryption && registry.FindLostEncryption(subject, frame!) is { } loss)
-            {
-                mayPassLater = true;
-                return $"The {part} names schema {FormatSchemaId(frame!)}. {loss}. Write with the newest version.";
-            }
-
             if (demand.ChecksData && !IsValidForSchema(registry.Peek(frame!)!.Schema, header, data, isInHeader))
             {
                 return $"The {part} is no data of schema {FormatSchemaId(frame!)}, which it names.";
@@ -54,18 +86,62 @@ internal sealed class RecordSchemas(SchemasService schemas, bool requiresEncrypt
 
     public async Task<string?> RefreshAsync(CancellationToken cancellation)
     {
+        var topicId = metadata?.Current.FindTopic(RegistryOptions.DefaultTopic)?.Id ?? Guid.Empty;
         try
         {
-            await schemas.Open().CatchUpAsync(cancellation);
+            await schemas.OpenForReading().CatchUpAsync(cancellation);
+            _reading = new Reading(topicId, HasSucceeded: true);
             return null;
         }
         catch (RegistryException e)
         {
+            if (_reading?.TopicId != topicId)
+            {
+                _reading = new Reading(topicId, HasSucceeded: false);
+            }
+
             return e.Message;
         }
         catch (OperationCanceledException)
         {
             return "the connection is closed";
+        }
+    }
+
+    /// <summary>
+    /// Whether records wait for the first read of the schemas. While no writer has made a data key, schemas that cannot
+    /// be read hold up no topic.
+    /// </summary>
+    private bool MustWaitForSchemas()
+    {
+        var image = metadata!.Current;
+        if (image.FindTopic(RegistryOptions.DefaultTopic) is not { } topic)
+        {
+            return false;
+        }
+
+        var reading = _reading;
+        var wasTried = reading?.TopicId == topic.Id;
+        if (wasTried && reading!.HasSucceeded)
+        {
+            return false;
+        }
+
+        var seemsReadable = !wasTried && topic.Find(0)?.Leader >= 0;
+        return seemsReadable || image.FindTopic(KeysTopic) is not null;
+    }
+
+    /// <summary>A separate method, so that a cluster without schemas does not load the registry's assembly.</summary>
+    private bool MayEncryptRecordsOf(string topic)
+    {
+        try
+        {
+            return schemas.OpenForReading().MayEncryptRecordsOf(topic);
+        }
+        catch (RegistryException)
+        {
+            // The node stops. The check reports that, so that the producer tries again.
+            return true;
         }
     }
 
@@ -92,5 +168,5 @@ internal sealed class RecordSchemas(SchemasService schemas, bool requiresEncrypt
         return schema.IsData(payload, frame!.MessageIndexes);
     }
 
-    private static string FormatSchemaId(SchemaFrame frame) => frame.Id is { } id ? $"{id}" : $"{frame.Guid}";
+    internal static string FormatSchemaId(SchemaFrame frame) => frame.Id is { } id ? $"{id}" : $"{frame.Guid}";
 }

@@ -20,7 +20,7 @@ public sealed class SchemasModule : NodeModule
     public override void AddTo(NodeContext node)
     {
         var schemas = node.Add(new SchemasService(node));
-        node.Add(new RecordSchemas(schemas, requiresEncryption: node.Configuration.IsStrict));
+        node.Add(new RecordSchemas(schemas, node.Broker?.Metadata));
     }
 }
 

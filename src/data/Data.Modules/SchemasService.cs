@@ -30,6 +30,7 @@ public sealed class SchemasService(NodeContext node) : INodeService
     private volatile LocalRegistry? _registry;
     private MilenaClient? _client;
     private volatile bool _hasStopped;
+    private volatile bool _servesOthers;
     private bool _isUsed;
 
     /// <summary>
@@ -76,6 +77,17 @@ public sealed class SchemasService(NodeContext node) : INodeService
     /// <exception cref="RegistryException">The node is stopping.</exception>
     public LocalRegistry Open()
     {
+        if (!_servesOthers)
+        {
+            _servesOthers = true;
+        }
+
+        return OpenForReading();
+    }
+
+    /// <summary>As <see cref="Open"/>, but does not make this node restore the topic after its deletion.</summary>
+    internal LocalRegistry OpenForReading()
+    {
         // No lock on this path: it runs for every record of topics that validate schemas.
         if (_registry is { } open && !_hasStopped)
         {
@@ -95,7 +107,7 @@ public sealed class SchemasService(NodeContext node) : INodeService
                 var options = new RegistryOptions
                 {
                     SearchesContexts = node.Configuration.SettingsOf<SchemasSettings>().SearchesContexts,
-                    RequiresUsedTags = node.Configuration.IsStrict,
+                    RestoresTopic = () => _servesOthers,
                     IdentitySlot = () => node.IdentitySlot,
                 };
                 if (node.Find<Lazy<IRegistryMirrors>>()?.Value is { } mirrors)

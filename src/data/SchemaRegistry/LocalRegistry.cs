@@ -28,6 +28,8 @@ public sealed class LocalRegistry : ISchemaRegistry, IAsyncDisposable
     private readonly ConditionalWeakTable<RegistryState, ConcurrentDictionary<(string, ContextId), string?>> _losses =
         [];
 
+    private readonly ConditionalWeakTable<RegistryState, EncryptedSubjects> _encryptedSubjects = [];
+
     public LocalRegistry(RegistryOptions? options = null, ILoggerFactory? logs = null)
     {
         options ??= new RegistryOptions();
@@ -35,10 +37,7 @@ public sealed class LocalRegistry : ISchemaRegistry, IAsyncDisposable
         Keys = new KeyLog(Log, options);
         Compatibility = new Compatibility(Reader);
         Hazards = new VersionHazards(Reader);
-        Registration = new Registration(Reader, Compatibility, ChooseNewId)
-        {
-            RequiresUsedTags = options.RequiresUsedTags,
-        };
+        Registration = new Registration(Reader, Compatibility, ChooseNewId);
     }
 
     internal RegistryLog Log { get; }
@@ -209,6 +208,12 @@ public sealed class LocalRegistry : ISchemaRegistry, IAsyncDisposable
             && versions.Exists(version => !version.Deleted && version.Subject == subject);
     }
 
+    /// <summary>Whether a subject's newest version encrypts data, in the state in memory.</summary>
+    public bool Encrypts(string subject) => GetEncryptedSubjects().Contains(subject);
+
+    /// <summary>Whether a topic's records may belong to a subject that encrypts, in the state in memory.</summary>
+    public bool MayEncryptRecordsOf(string topic) => GetEncryptedSubjects().MayApplyTo(topic);
+
     /// <summary>Compares a record's schema with the newest version of a subject, in the state in memory.</summary>
     /// <returns>A clause on what the schema encrypts less; null if nothing, or if the subject lacks it.</returns>
     /// <exception cref="RegistryException">A schema is registered, but cannot be parsed.</exception>
@@ -249,6 +254,9 @@ public sealed class LocalRegistry : ISchemaRegistry, IAsyncDisposable
         await Keys.DisposeAsync();
         await Log.DisposeAsync();
     }
+
+    private EncryptedSubjects GetEncryptedSubjects() =>
+        _encryptedSubjects.GetOrAdd(Log.State, static (state, reader) => new EncryptedSubjects(reader, state), Reader);
 
     private string? CompareEncryption(RegistryState state, string subject, ContextId id)
     {

@@ -36,9 +36,9 @@ public sealed record RegistryOptions
     public bool SearchesContexts { get; init; }
 
     /// <summary>
-    /// Whether a new version is refused if no field has a tag of one of its encryption rules, or a field has lost one.
+    /// Returns whether a deleted topic is created again from memory. False for a broker that only checks records.
     /// </summary>
-    public bool RequiresUsedTags { get; init; }
+    public Func<bool> RestoresTopic { get; init; } = () => true;
 
     /// <summary>
     /// Returns the mirrors that currently copy schemas into this registry. The registry fetches missing schemas from

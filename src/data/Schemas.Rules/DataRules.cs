@@ -150,6 +150,13 @@ public sealed class DataRules
             throw new FormatException($"{field} is not in the schema that encrypts, and would be written in clear.");
         }
 
+        if (_encryptsFields && values.FindPackedSecret(data.Span, HasEncryptedTag) is { } packed)
+        {
+            throw new FormatException(
+                $"{packed} is in a google.protobuf.Any, and would be written in clear. An Any may only hold types that "
+                + "the schema declares or imports, and no field that is to be encrypted.");
+        }
+
         var result = _rules.Run(value, values, passed, keys, out var last);
         if (last is null)
         {
@@ -177,6 +184,39 @@ public sealed class DataRules
         }
     }
 
+    /// <summary>Finds a field of written data that is to be encrypted, and is no ciphertext. Needs no key.</summary>
+    /// <returns>The field's full name; null if there is none.</returns>
+    /// <exception cref="FormatException">The bytes do not fit the schema.</exception>
+    internal string? FindPlaintext(ReadOnlySpan<byte> data, IReadOnlyList<int>? messageIndexes)
+    {
+        if (!_encryptsFields || !_payload.IsEmpty)
+        {
+            return null;
+        }
+
+        RuleBudget.Begin();
+        var values = GetValueConverter(messageIndexes);
+        string? found = null;
+        values.ChangeFields(values.Read(data), (place, value) =>
+        {
+            if (value is not null && IsEncrypted(place) && !DataKey.MayBeCiphertext(value))
+            {
+                found ??= place.FullName;
+            }
+
+            return value;
+        });
+        return found ?? values.FindPackedSecret(data, HasEncryptedTag);
+    }
+
+    private bool IsEncrypted(FieldContext place) =>
+        _schema.Rules!.Encrypting.Any(rule => EncryptionRule.AppliesToField(rule, _schema.Rules, place));
+
+    private bool HasEncryptedTag(string fullName, IReadOnlyList<string> inlineTags) =>
+        _schema.Rules!.Encrypting.SelectMany(rule => rule.Tags)
+            .Intersect(inlineTags.Concat(_schema.Rules.TagsOf(fullName)))
+            .Any();
+
     /// <summary>
     /// Converts a rejected record to JSON for a dead letter topic. Fields that a rule would have encrypted are
     /// redacted.
@@ -194,8 +234,7 @@ public sealed class DataRules
             var hidesAll = !_payload.IsEmpty;
             var hidden = values.ChangeFields(values.Read(data.Span), (place, value) =>
             {
-                var isSecret = value is not null
-                    && _schema.Rules.Encrypting.Any(rule => EncryptionRule.AppliesToField(rule, _schema.Rules, place));
+                var isSecret = value is not null && IsEncrypted(place);
                 hidesAll |= isSecret && place.TypeName is not ("STRING" or "BYTES");
                 return place.TypeName switch
                 {

@@ -10,6 +10,9 @@ internal static class FailbackReplay
     /// <summary>The base of the replay's producer ids. Clusters assign ids upward, and never reach it.</summary>
     public const long FirstProducerId = 1L << 62;
 
+    /// <summary>The prefix of the transactional ids with which transactions are replayed.</summary>
+    public const string TransactionalIdPrefix = "milena-back-";
+
     public static bool HasReplayProducer(in RecordBatchHeader header) => header.ProducerId >= FirstProducerId;
 
     /// <summary>The leader epoch to send with the replay of a batch.</summary>

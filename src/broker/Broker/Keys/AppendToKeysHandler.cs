@@ -17,7 +17,7 @@ namespace Milena.Broker.Keys;
 public sealed class AppendToKeysHandler(BrokerContext broker, IRecordSchemas? schemas = null)
     : ApiHandler<AppendToKeysRequest>(ApiKey.AppendToKeys, new(0, 0), [new(Operation.Write, ResourceType.Topic)])
 {
-    private readonly SchemaRequirements _requirements = new(broker);
+    private readonly SchemaRequirements _requirements = new(broker, schemas);
 
     protected override async ValueTask<IResponseMessage?> HandleAsync(
         RequestContext context, AppendToKeysRequest request)
@@ -159,9 +159,7 @@ public sealed class AppendToKeysHandler(BrokerContext broker, IRecordSchemas? sc
 
         // Copy the batch, because it is modified in place, and an in-process client reuses its buffer for retries.
         var batch = append.Records.Memory.ToArray();
-        var schemaCheck = _requirements.FindForTopic(leader.TopicPartition.Topic) is { } requirement
-            ? new SchemaCheck(requirement, schemas)
-            : null;
+        var schemaCheck = _requirements.CreateCheck(leader.TopicPartition.Topic);
         var keyCheck = new OneKey(new KeyPlacement(broker.Image, leader.TopicPartition), schemaCheck);
         var rules = leader.Log.Settings.Rules(broker.Time.GetUtcNow().ToUnixTimeMilliseconds());
         var validation = BatchValidator.Validate(batch, rules with { RecordCheck = keyCheck });

@@ -24,6 +24,12 @@ internal readonly record struct ProducedBatch(
     /// True for a copy of an indexed log. It is taken whole, even with keys that an older release has misplaced.
     /// </summary>
     public bool SkipsKeyCheck { get; init; }
+
+    /// <summary>Whether the batch says that it comes from another log, by a restore or a failback.</summary>
+    public bool IsCopy(in RecordBatchHeader header) =>
+        KeepsOffsets
+        || FailbackReplay.HasReplayProducer(header)
+        || Request.TransactionalId?.StartsWith(FailbackReplay.TransactionalIdPrefix, StringComparison.Ordinal) == true;
 }
 
 /// <summary>The progress of one partition's append, from the request to the response.</summary>
@@ -57,7 +63,7 @@ internal sealed class BatchAppender(
     private const short ZstdVersion = 7;
 
     private readonly WaitingBatches _waiting = new(broker);
-    private readonly SchemaRequirements _requirements = new(broker);
+    private readonly SchemaRequirements _requirements = new(broker, schemas);
     private readonly ScheduleTopics _schedules = new();
 
     /// <summary>
@@ -274,8 +280,7 @@ internal sealed class BatchAppender(
         var nowMs = broker.Time.GetUtcNow().ToUnixTimeMilliseconds();
         var rules = settings.Rules(nowMs) with { KeepsOffsets = batch.KeepsOffsets };
         var scheduleTarget = _schedules.TargetsIn(broker.Image).GetValueOrDefault(leader.TopicPartition.Topic);
-        var requirement = _requirements.FindForTopic(scheduleTarget ?? leader.TopicPartition.Topic);
-        schemaCheck = requirement is null ? null : new SchemaCheck(requirement, schemas);
+        schemaCheck = _requirements.CreateCheck(scheduleTarget ?? leader.TopicPartition.Topic, batch.IsCopy(header));
 
         IRecordCheck? recordCheck = schemaCheck;
         if (scheduleTarget is not null)

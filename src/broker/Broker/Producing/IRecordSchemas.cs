@@ -11,6 +11,18 @@ public interface IRecordSchemas
     string? FindProblem(
         SchemaRequirement demand, ReadOnlySpan<byte> header, ReadOnlySpan<byte> data, out bool mayPassLater);
 
+    /// <summary>Whether a topic's records must pass <see cref="FindPlaintext"/>. Asked for each batch.</summary>
+    bool ChecksEncryption(string topic) => false;
+
+    /// <summary>Checks that a key or a value is encrypted as its subject demands. Never waits.</summary>
+    /// <inheritdoc cref="FindProblem"/>
+    string? FindPlaintext(
+        string topic, bool isKey, ReadOnlySpan<byte> header, ReadOnlySpan<byte> data, out bool mayPassLater)
+    {
+        mayPassLater = false;
+        return null;
+    }
+
     /// <summary>Loads every schema that was registered before this call.</summary>
     /// <returns>Null, or why that is not possible now.</returns>
     Task<string?> RefreshAsync(CancellationToken cancellation);

@@ -6,7 +6,7 @@ namespace Milena.Broker.Producing;
 /// <summary>Finds the records that a topic would reject for their content, and writes nothing. Thread-safe.</summary>
 public sealed class ProduceDryRun(BrokerContext broker, IRecordSchemas schemas)
 {
-    private readonly SchemaRequirements _requirements = new(broker);
+    private readonly SchemaRequirements _requirements = new(broker, schemas);
     private readonly LogSettingsSource _settings = new(broker.Metadata, broker.Configs);
 
     /// <param name="batches">Their timestamps are ignored.</param>
@@ -33,8 +33,7 @@ public sealed class ProduceDryRun(BrokerContext broker, IRecordSchemas schemas)
     private string?[] FindProblems(string topic, IReadOnlyList<byte[]> batches, out bool needsSchemas)
     {
         var settings = _settings.Of(topic);
-        var requirement = _requirements.FindForTopic(topic);
-        var schemaCheck = requirement is null ? null : new SchemaCheck(requirement, schemas);
+        var schemaCheck = _requirements.CreateCheck(topic);
         var rules = settings.Rules(nowMs: 0) with
         {
             RecordCheck = settings.KeyIndex ? new IndexedKeyCheck(schemaCheck) : schemaCheck,

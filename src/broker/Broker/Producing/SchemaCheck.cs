@@ -3,43 +3,53 @@ using Milena.Model;
 namespace Milena.Broker.Producing;
 
 /// <summary>
-/// Checks the records of one batch against their topic's schema requirements. Null keys and values pass, as in
-/// Confluent Server.
+/// Checks the records of one batch against their topic's schema requirements, and their subjects' encryption. Null keys
+/// and values pass, as in Confluent Server.
 /// </summary>
+/// <param name="requirements">Null if the topic has no schema validation.</param>
 /// <param name="schemas">Null where there is no schema registry.</param>
-internal sealed class SchemaCheck(TopicRequirement requirements, IRecordSchemas? schemas) : IRecordCheck
+internal sealed class SchemaCheck(
+    string topic, TopicRequirement? requirements, bool checksEncryption, IRecordSchemas? schemas) : IRecordCheck
 {
     /// <summary>Whether schemas that this broker has not read yet may change the result.</summary>
     public bool MayPassLater { get; private set; }
 
     public string? FindProblem(in RecordView record)
     {
-        if (requirements.Keys is { } keyRequirement && record.HasKey)
+        if (record.HasKey
+            && FindProblem(isKey: true, FindLastHeader(record, "__key_schema_id"u8), record.Key) is { } keyProblem)
         {
-            var keyProblem = FindProblem(keyRequirement, record, "__key_schema_id"u8, record.Key);
-            if (keyProblem is not null)
-            {
-                return keyProblem;
-            }
+            return keyProblem;
         }
 
-        if (requirements.Values is { } valueRequirement && record.HasValue)
+        if (record.HasValue)
         {
-            return FindProblem(valueRequirement, record, "__value_schema_id"u8, record.Value);
+            return FindProblem(isKey: false, FindLastHeader(record, "__value_schema_id"u8), record.Value);
         }
 
         return null;
     }
 
-    private string? FindProblem(
-        SchemaRequirement requirement, in RecordView record, ReadOnlySpan<byte> headerName, ReadOnlySpan<byte> data)
+    private string? FindProblem(bool isKey, ReadOnlySpan<byte> header, ReadOnlySpan<byte> data)
     {
+        var requirement = isKey ? requirements?.Keys : requirements?.Values;
         if (schemas is null)
         {
-            return "The topic demands schemas, and this broker has no schema registry.";
+            return requirement is null ? null : "The topic demands schemas, and this broker has no schema registry.";
         }
 
-        var problem = schemas.FindProblem(requirement, FindLastHeader(record, headerName), data, out var mayPassLater);
+        string? problem = null;
+        var mayPassLater = false;
+        if (requirement is not null)
+        {
+            problem = schemas.FindProblem(requirement, header, data, out mayPassLater);
+        }
+
+        if (problem is null && checksEncryption)
+        {
+            problem = schemas.FindPlaintext(topic, isKey, header, data, out mayPassLater);
+        }
+
         MayPassLater |= mayPassLater;
         return problem;
     }

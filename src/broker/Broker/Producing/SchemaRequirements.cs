@@ -6,7 +6,7 @@ using Milena.Settings;
 namespace Milena.Broker.Producing;
 
 /// <summary>Caches the schema validation settings of all topics.</summary>
-internal sealed class SchemaRequirements(BrokerContext broker)
+internal sealed class SchemaRequirements(BrokerContext broker, IRecordSchemas? schemas)
 {
     private volatile Snapshot _snapshot = new(
         ImmutableDictionary<ConfigResource, ImmutableSortedDictionary<string, string>>.Empty,
@@ -16,8 +16,22 @@ internal sealed class SchemaRequirements(BrokerContext broker)
         ImmutableDictionary<ConfigResource, ImmutableSortedDictionary<string, string>> Configs,
         FrozenDictionary<string, TopicRequirement> ByTopic);
 
+    /// <param name="isCopy">True for records of another log, which may be older than the encryption.</param>
+    /// <returns>Null if the topic's records need no check.</returns>
+    public SchemaCheck? CreateCheck(string topic, bool isCopy = false)
+    {
+        var requirement = FindForTopic(topic);
+        var checksEncryption = !isCopy && schemas?.ChecksEncryption(topic) == true;
+        if (requirement is null && !checksEncryption)
+        {
+            return null;
+        }
+
+        return new SchemaCheck(topic, requirement, checksEncryption, schemas);
+    }
+
     /// <returns>Null if the topic has no schema validation.</returns>
-    public TopicRequirement? FindForTopic(string topic)
+    private TopicRequirement? FindForTopic(string topic)
     {
         var snapshot = _snapshot;
         var configs = broker.Image.Configs;

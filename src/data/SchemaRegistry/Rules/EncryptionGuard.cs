@@ -8,7 +8,7 @@ namespace Milena.SchemaRegistry.Rules;
 /// </summary>
 /// <remarks>
 /// Producers register the schema of their type, which has neither rules nor tags. A request with a <c>ruleSet</c> or an
-/// id of its own comes from an administrator, and only the strict rules check it.
+/// id of its own comes from an administrator, who may stop encrypting. Only its tags are checked.
 /// </remarks>
 internal static class EncryptionGuard
 {
@@ -118,73 +118,36 @@ internal static class EncryptionGuard
         }
     }
 
-    /// <summary>Finds data that one version has in clear, and another encrypts.</summary>
-    /// <returns>A phrase that names the data; null if there is none, or if a schema cannot be read.</returns>
-    public static string? FindClearData(
-        SchemaReader reader, RegistryState state, SchemaVersion version, SchemaVersion encrypting)
+    /// <summary>Finds a misspelling that no earlier version shows: in a new field, or under inherited rules.</summary>
+    /// <exception cref="Http.RejectedException">No rule has a field's tag, and one encrypts a similar tag.</exception>
+    public static void RequireTagsSpelledAlike(SchemaVersion version, ParsedSchema schema)
     {
-        if (encrypting.RuleSet is null
-            || SchemaRules.Of(encrypting.Metadata, encrypting.RuleSet) is not { Encrypts: true } encryptingRules)
+        if (SchemaRules.Of(version.Metadata, version.RuleSet) is not { Encrypts: true } rules)
         {
-            return null;
+            return;
         }
 
-        var rules = SchemaRules.Of(version.Metadata, version.RuleSet);
-        if (EncryptsAllFields(encryptingRules) && rules is not { Encrypts: true })
+        var encryptedTags = ListEncryptedTags(rules);
+        var ruleTags = rules.DomainRules.SelectMany(rule => rule.Tags).ToList();
+        var clearFields = FieldTags.List(schema, rules).Where(field => !field.Tags.Any(encryptedTags.Contains));
+        foreach (var field in clearFields)
         {
-            return "its records";
+            foreach (var tag in field.Tags.Except(ruleTags))
+            {
+                if (encryptedTags.Find(encrypted => HaveSameLetters(encrypted, tag)) is { } similar)
+                {
+                    throw RegistryErrors.InvalidRules(
+                        $"The field '{field.Name}' has the tag {tag}, and the rules encrypt {similar}. "
+                        + "Correct the tag. To leave the field in clear, register with force=true.");
+                }
+            }
         }
-
-        if (reader.TryRead(state, version) is not { } schema
-            || reader.TryRead(state, encrypting) is not { } encryptingSchema)
-        {
-            return null;
-        }
-
-        var counts = CountFieldsByName(encryptingSchema, encryptingRules, ListEncryptedTags(encryptingRules));
-        return FindUntaggedField(counts, schema, rules) is { } field ? $"the field '{field}'" : null;
     }
 
-    /// <summary>Finds a rule that encrypts nothing in a version, although it seems to be meant for it.</summary>
-    /// <param name="config">The subject's effective settings.</param>
-    /// <returns>Null if there is none, or if the schema cannot be read.</returns>
-    public static SchemaRule? FindIdleRule(
-        SchemaReader reader, RegistryState state, SchemaVersion version, SubjectConfig config)
-    {
-        if (SchemaRules.Of(version.Metadata, version.RuleSet) is not { Encrypts: true } rules
-            || reader.TryRead(state, version) is not { } schema
-            || rules.FindUnusedEncryption(schema) is not { } unused)
-        {
-            return null;
-        }
-
-        var ruleTags = rules.DomainRules.SelectMany(rule => rule.Tags);
-        var hasTagWithoutRule = FieldTags.List(schema, rules).SelectMany(field => field.Tags).Except(ruleTags).Any();
-        if (hasTagWithoutRule)
-        {
-            return unused;
-        }
-
-        // A rule from the settings may be meant for other subjects, and one that has worked for a removed field.
-        var fromSettings = SchemaRules.Of(null, DataContract.MergeRules(config.DefaultRuleSet, config.OverrideRuleSet));
-        var fromVersions = state.LiveVersionsOf(version.Subject).SelectMany(old => ListProvenRules(reader, state, old));
-        var inherited = fromVersions.Concat(fromSettings?.Encrypting ?? []).Select(rule => rule.Name).ToHashSet();
-        var ownRules = SchemaRules.Of(version.Metadata, DataContract.WithoutRules(version.RuleSet, inherited));
-        return ownRules?.FindUnusedEncryption(schema);
-    }
-
-    /// <returns>The encrypting rules of a version if all of them have a field; otherwise none.</returns>
-    private static IEnumerable<SchemaRule> ListProvenRules(
-        SchemaReader reader, RegistryState state, SchemaVersion version)
-    {
-        if (SchemaRules.Of(version.Metadata, version.RuleSet) is not { } rules
-            || reader.TryRead(state, version) is not { } schema)
-        {
-            return [];
-        }
-
-        return rules.FindUnusedEncryption(schema) is null ? rules.Encrypting : [];
-    }
+    /// <summary>Ignores case, punctuation, order and repetition: PII is like piii, and unlike PCI.</summary>
+    private static bool HaveSameLetters(string left, string right) =>
+        left.ToUpperInvariant().Where(char.IsLetterOrDigit).ToHashSet()
+            .SetEquals(right.ToUpperInvariant().Where(char.IsLetterOrDigit));
 
     /// <returns>The name of a field that only the latest version encrypts; null if there is none.</returns>
     private static string? FindUntaggedField(

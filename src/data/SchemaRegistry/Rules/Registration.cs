@@ -21,10 +21,7 @@ internal sealed class Registration(
     /// </summary>
     private readonly ConditionalWeakTable<RegistryState, ConcurrentDictionary<string, Repetition>> _repeatedRegistrations = [];
 
-    /// <inheritdoc cref="RegistryOptions.RequiresUsedTags"/>
-    public bool RequiresUsedTags { get; init; }
-
-    /// <param name="force">Registers a schema although it is incompatible.</param>
+    /// <param name="force">Registers a schema although it is incompatible, or seems to have a wrong tag.</param>
     /// <returns>The version that the schema has, or gets.</returns>
     /// <exception cref="Http.RejectedException">
     /// The schema is invalid or incompatible, or the subject's mode forbids it.
@@ -93,18 +90,10 @@ internal sealed class Registration(
                     $"The subject's next version is {newVersion}, and the request says {request.Version}");
             }
 
-            if (RequiresUsedTags)
-            {
-                EncryptionGuard.RequireTagsUsed(originalRequest, schema, parsed);
-            }
-
-            if (RequiresUsedTags && !force)
-            {
-                EncryptionGuard.RequireTagsKept(reader, state, originalRequest, schema, parsed);
-            }
-
+            EncryptionGuard.RequireTagsUsed(originalRequest, schema, parsed);
             if (!force)
             {
+                EncryptionGuard.RequireTagsKept(reader, state, originalRequest, schema, parsed);
                 RequireCompatible(state, schema, parsed);
             }
         }
@@ -118,6 +107,11 @@ internal sealed class Registration(
         }
 
         EncryptionGuard.RequireEncryptionKept(reader, state, originalRequest, schema, isNew: true);
+        if (!force && !Levels.IsImportMode(mode))
+        {
+            EncryptionGuard.RequireTagsSpelledAlike(schema, parsed);
+        }
+
         return new WriteDecision<SchemaVersion>(schema, CreateRegistrationRecords(state, schema));
     }
 

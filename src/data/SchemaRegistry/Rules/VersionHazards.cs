@@ -5,8 +5,7 @@ using Milena.Schemas;
 namespace Milena.SchemaRegistry.Rules;
 
 /// <summary>
-/// Finds live versions that are compatible with their subject's newest, but give wrong values or leave data in clear.
-/// Also notes the rules of a newest version that encrypt nothing. Thread-safe.
+/// Finds live versions that are compatible with their subject's newest, but give wrong values. Thread-safe.
 /// </summary>
 /// <remarks>
 /// The registry cannot know whether a version is still in use. An operator says that it is not by setting
@@ -53,8 +52,7 @@ internal sealed class VersionHazards(SchemaReader reader)
             found.AddRange(result.Warnings);
         }
 
-        // Notices come last, so that they displace no alert.
-        var warnings = found.OrderBy(warning => warning.IsNotice).Take(MaxWarnings).ToList();
+        var warnings = found.Take(MaxWarnings).ToList();
         if (checks <= MaxChecksPerCall)
         {
             _byState.AddOrUpdate(state, warnings);
@@ -74,8 +72,7 @@ internal sealed class VersionHazards(SchemaReader reader)
             && state.LiveVersionsOf(subject).Any(old => old.Version < latest.Version && MayHaveUnits(old));
 
         // Imported versions raise their alerts at their source.
-        var mayHaveHazards = latest.RuleSet is not null || mayChangeUnits;
-        return mayHaveHazards && !Levels.IsImportMode(Levels.GetEffectiveMode(state, subject));
+        return mayChangeUnits && !Levels.IsImportMode(Levels.GetEffectiveMode(state, subject));
     }
 
     /// <summary>Saves parsing the schemas that cannot have a unit.</summary>
@@ -89,17 +86,12 @@ internal sealed class VersionHazards(SchemaReader reader)
         return new SubjectConfig(subject, config.CompatibilityLevel, CompatibilityGroup: config.CompatibilityGroup)
         {
             AcceptedVersion = config.AcceptedVersion,
-            DefaultRuleSet = config.DefaultRuleSet,
-            OverrideRuleSet = config.OverrideRuleSet,
         };
     }
 
     private static string SuggestAcceptance(SchemaVersion latest) =>
-        $"Then end this alert: {DescribeAcceptance(latest)}. Keep the older versions, because their records need them.";
-
-    private static string DescribeAcceptance(SchemaVersion latest) =>
-        $"send the registry PUT /config/{Uri.EscapeDataString(latest.Subject)} with "
-        + $"{{\"acceptedVersion\": {latest.Version}}}";
+        $"Then end this alert: send the registry PUT /config/{Uri.EscapeDataString(latest.Subject)} with "
+        + $"{{\"acceptedVersion\": {latest.Version}}}. Keep the older versions, because their records need them.";
 
     private List<ServiceWarning> CheckSubject(RegistryState state, string subject, SubjectConfig config)
     {
@@ -107,53 +99,8 @@ internal sealed class VersionHazards(SchemaReader reader)
         var latest = newestFirst[0];
         var older = newestFirst.Skip(1).Where(old => old.Version >= (config.AcceptedVersion ?? 0)).ToList();
         var covered = Compatibility.SelectVersionsToCheck(config, latest.Metadata, older);
-        return
-        [
-            .. FindClearData(state, latest, older).Take(1),
-            .. FindLostEncryption(state, latest, older).Take(1),
-            .. FindChangedUnits(state, latest, covered).Take(1),
-            .. FindIdleRule(state, latest, config),
-        ];
+        return [.. FindChangedUnits(state, latest, covered).Take(1)];
     }
-
-    /// <summary>Returns only a notice, because some teams send the same rules with every schema.</summary>
-    private IEnumerable<ServiceWarning> FindIdleRule(RegistryState state, SchemaVersion latest, SubjectConfig config)
-    {
-        var isAccepted = config.AcceptedVersion >= latest.Version;
-        if (isAccepted || EncryptionGuard.FindIdleRule(reader, state, latest, config) is not { } rule)
-        {
-            return [];
-        }
-
-        var problem = $"The rule '{rule.Name}' encrypts nothing in version {latest.Version} of the subject "
-            + $"'{latest.Subject}': no field has the tag {string.Join(" or ", rule.Tags)}.";
-        var remedy = "If a tag is misspelled or missing, register a corrected version. "
-            + $"Otherwise end this notice: {DescribeAcceptance(latest)}.";
-        return [new ServiceWarning($"idle rule of {latest.Subject}", problem, remedy) { IsNotice = true }];
-    }
-
-    private IEnumerable<ServiceWarning> FindClearData(
-        RegistryState state, SchemaVersion latest, IEnumerable<SchemaVersion> older) =>
-        from old in older
-        let data = EncryptionGuard.FindClearData(reader, state, version: old, encrypting: latest)
-        where data is not null
-        select new ServiceWarning(
-            $"encryption of {latest.Subject}",
-            $"Version {latest.Version} of the subject '{latest.Subject}' encrypts {data}. "
-                + $"Writers that still use version {old.Version} do not.",
-            $"Restart all its writers with the newest version. {SuggestAcceptance(latest)}");
-
-    private IEnumerable<ServiceWarning> FindLostEncryption(
-        RegistryState state, SchemaVersion latest, IEnumerable<SchemaVersion> older) =>
-        from old in older
-        let data = EncryptionGuard.FindClearData(reader, state, version: latest, encrypting: old)
-        where data is not null
-        select new ServiceWarning(
-            $"lost encryption of {latest.Subject}",
-            $"Version {old.Version} of the subject '{latest.Subject}' encrypts {data}. "
-                + $"The newest version, {latest.Version}, does not.",
-            "If a tag is misspelled or missing, register a corrected version. Otherwise check that the data may be "
-                + $"in clear. {SuggestAcceptance(latest)}");
 
     private IEnumerable<ServiceWarning> FindChangedUnits(
         RegistryState state, SchemaVersion latest, IEnumerable<SchemaVersion> older) =>

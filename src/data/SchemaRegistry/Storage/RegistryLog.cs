@@ -410,7 +410,7 @@ internal sealed partial class RegistryLog : IAsyncDisposable
         {
             topicId = await SchemasTopic.FindIdAsync(_client!, _options.Topic, cancellation);
             var reader = _source.Reader;
-            var knownState = _source.State;
+            var knownState = _options.RestoresTopic() ? _source.State : new RegistryState();
             if (topicId is null && !knownState.IsEmpty)
             {
                 await SchemasTopic.CreateAsync(_client!, _options, cancellation);
@@ -437,7 +437,7 @@ internal sealed partial class RegistryLog : IAsyncDisposable
             _source = new Source(newReader, lostState);
             if (reader is not null)
             {
-                if (topicId != reader.TopicId)
+                if (topicId != reader.TopicId && _options.RestoresTopic())
                 {
                     Replaced(Logger, _options.Topic, knownState.Subjects.Count);
                 }

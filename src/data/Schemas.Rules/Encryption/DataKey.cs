@@ -1,3 +1,4 @@
+using System.Buffers.Text;
 using System.Security.Cryptography;
 using Google.Protobuf;
 
@@ -19,6 +20,16 @@ internal sealed class DataKey(string algorithm, byte[] secret, int version = 1)
     private const int TagBytes = 16;
 
     public int Version { get; } = version;
+
+    /// <summary>Whether a field's value has the form of ciphertext. Every algorithm adds a tag to the data.</summary>
+    public static bool MayBeCiphertext(object value) => value switch
+    {
+        // An empty value is the default of a field that the writer has not set.
+        "" or byte[] { Length: 0 } => true,
+        string text => !text.Any(char.IsWhiteSpace) && Base64.IsValid(text, out var length) && length >= TagBytes,
+        byte[] bytes => bytes.Length >= TagBytes,
+        _ => false,
+    };
 
     /// <summary>A new random key in its stored form.</summary>
     public static byte[] Generate(string algorithm) =>

@@ -68,6 +68,10 @@ internal abstract class DataValues(IJsonCodec? codec)
     /// <summary>As <see cref="FindUnknown"/>, and also looks into the message that a Protobuf Any holds.</summary>
     public virtual string? FindDropped(ReadOnlySpan<byte> data) => null;
 
+    /// <inheritdoc cref="ProtobufPackedFields.FindSecret"/>
+    public virtual string? FindPackedSecret(
+        ReadOnlySpan<byte> data, Func<string, IReadOnlyList<string>, bool> isSecret) => null;
+
     /// <summary>
     /// Copies the unknown fields of the original data into rewritten data that differs only in scalars.
     /// </summary>

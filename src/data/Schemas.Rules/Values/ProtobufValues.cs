@@ -49,6 +49,10 @@ internal sealed class ProtobufValues(ProtoShapes shapes, ProtoShape shape, IJson
     public override string? FindDropped(ReadOnlySpan<byte> data) =>
         ProtobufUnknownFields.Find(shape, data, countsAny: false, packedTypes: shapes);
 
+    public override string? FindPackedSecret(
+        ReadOnlySpan<byte> data, Func<string, IReadOnlyList<string>, bool> isSecret) =>
+        new ProtobufPackedFields(shapes, isSecret).FindSecret(shape, data);
+
     public override ReadOnlyMemory<byte> KeepUnknown(ReadOnlySpan<byte> before, ReadOnlyMemory<byte> after)
     {
         if (ProtobufUnknownFields.Find(shape, before, countsAny: true) is null)

@@ -157,6 +157,10 @@ public sealed class SchemaRules
     public SchemaRule? FindUnusedEncryption(ParsedSchema schema) =>
         Encrypting.FirstOrDefault(rule => rule.Tags.Count > 0 && !rule.Tags.Any(tag => HasTag(schema, tag)));
 
+    /// <summary>Whether any data is encrypted. A rule that a subject inherits may select no field.</summary>
+    internal bool EncryptsDataOf(ParsedSchema schema) =>
+        Encrypting.Any(rule => rule.Tags.Count == 0 || rule.Tags.Any(tag => HasTag(schema, tag)));
+
     /// <summary>Reads the rules from the JSON that registries store.</summary>
     /// <returns>Null if there is no rule for clients to run, as with almost all schemas.</returns>
     public static SchemaRules? Of(JsonElement? metadata, JsonElement? ruleSet)

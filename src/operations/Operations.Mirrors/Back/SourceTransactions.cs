@@ -28,7 +28,7 @@ internal readonly record struct Writer(Slot? Slot, long Id, short Epoch, int Seq
 internal sealed class SourceTransactions(AdminClient admin, PartitionLink source, bool hasEpochs)
 {
     /// <summary>The prefix of all ids, for which the mirror's user needs rights.</summary>
-    public const string Prefix = "milena-back-";
+    public const string Prefix = FailbackReplay.TransactionalIdPrefix;
 
     private const short MaxClientAddPartitionsVersion = 3;
     private const short MaxEndTxnVersionWithoutEpochs = 4;

@@ -1,11 +1,8 @@
-using System.Buffers.Binary;
 using System.Net.Http.Json;
 using System.Text;
-using System.Text.Json.Nodes;
 using System.Text.RegularExpressions;
 using Milena.Client;
 using Milena.Connect.Modules;
-using Milena.Data.Modules;
 using Milena.Host;
 using Milena.Model;
 using Milena.Node;
@@ -16,7 +13,7 @@ using Milena.Support.Nodes;
 namespace Milena.MultiNode.Tests.Access;
 
 /// <summary>
-/// Tests connectors, queries and schemas under the strict rules. The user bob may alter the cluster, and use the topics
+/// Tests connectors and queries under the strict rules. The user bob may alter the cluster, and use the topics
 /// whose names begin with "bob". The user eve may describe everything, and read "bob-readable".
 /// </summary>
 [Trait("Set", "Full")]
@@ -150,30 +147,6 @@ public sealed class StrictServiceTests(StrictServiceTests.Node node) : IClassFix
         Assert.DoesNotContain("classified", entry, StringComparison.Ordinal);
     }
 
-    [Fact]
-    public async Task Neither_an_old_schema_nor_a_misspelled_tag_gets_past_encryption()
-    {
-        const string Topic = "mails";
-        await node.Client.Admin.CreateTopicAsync(
-            Topic, 1, null, new Dictionary<string, string> { ["confluent.value.schema.validation"] = "true" });
-        var oldVersion = await node.RegisterSchemaAsync(Topic, encryptedTag: null);
-        await SendWithSchemaAsync(oldVersion);
-
-        Assert.Contains(
-            "no field has the tag PIII", await node.RegisterSchemaAsync(Topic, "PIII"), StringComparison.Ordinal);
-        await SendWithSchemaAsync(await node.RegisterSchemaAsync(Topic, "PII"));
-
-        var error = await Assert.ThrowsAnyAsync<ClientException>(() => SendWithSchemaAsync(oldVersion));
-        Assert.Contains("has no rule that encrypts", error.Message, StringComparison.Ordinal);
-
-        async Task SendWithSchemaAsync(string registration)
-        {
-            var value = new byte[6];
-            BinaryPrimitives.WriteInt32BigEndian(value.AsSpan(1), (int)JsonNode.Parse(registration)!["id"]!);
-            await node.Client.SendAsync<byte[], byte[]>(Topic, null, value);
-        }
-    }
-
     public sealed class Node : IAsyncLifetime
     {
         private readonly InProcessCluster _cluster = new(1) { Modules = NodeModules.All };
@@ -201,7 +174,7 @@ public sealed class StrictServiceTests(StrictServiceTests.Node node) : IClassFix
             ];
             _node = await _cluster.StartAsync(1, join: "", more:
             [
-                "--connect-listen", "127.0.0.1:0", "--sql-listen", "127.0.0.1:0", "--registry-listen", "127.0.0.1:0",
+                "--connect-listen", "127.0.0.1:0", "--sql-listen", "127.0.0.1:0",
                 .. settings.SelectMany(setting => new[] { "--set", setting }),
             ]);
             Client = _node.CreateClient();
@@ -246,26 +219,6 @@ public sealed class StrictServiceTests(StrictServiceTests.Node node) : IClassFix
 
         public Task<string> RunSqlAsync(string user, string ksql) =>
             SendAsync(user, HttpMethod.Post, new Uri(_node.AddressOf(SqlModule.Port)!, "ksql"), new { ksql });
-
-        /// <summary>Registers a record whose field has the tag PII.</summary>
-        /// <param name="encryptedTag">Null for a version without rules.</param>
-        public Task<string> RegisterSchemaAsync(string topic, string? encryptedTag)
-        {
-            var version = new Dictionary<string, object>
-            {
-                ["schema"] = """
-                    {"type":"record","name":"User","fields":[{"name":"mail","type":"string","confluent:tags":["PII"]}]}
-                    """,
-            };
-            if (encryptedTag is not null)
-            {
-                var rule = new { name = "hide", kind = "TRANSFORM", type = "ENCRYPT", tags = new[] { encryptedTag } };
-                version["ruleSet"] = new { domainRules = new[] { rule } };
-            }
-
-            var url = new Uri(_node.AddressOf(RegistryModule.Port)!, $"subjects/{topic}-value/versions");
-            return SendAsync("admin", HttpMethod.Post, url, version);
-        }
 
         private Uri GetConnectUrl(string path) => new(_node.AddressOf(ConnectModule.Port)!, path);
 

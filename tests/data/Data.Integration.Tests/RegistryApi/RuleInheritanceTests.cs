@@ -38,7 +38,7 @@ public sealed class RuleInheritanceTests(MilenaFixture milena) : IClassFixture<M
         var body = Body(V1);
         body["metadata"] = JsonNode.Parse("""{"properties":{"owner":"pii"}}""");
         body["ruleSet"] = JsonNode.Parse(
-            """{"domainRules":[{"name":"encrypt","kind":"TRANSFORM","mode":"WRITEREAD","type":"ENCRYPT","tags":["PII"]}]}""");
+            """{"domainRules":[{"name":"encrypt","kind":"TRANSFORM","mode":"WRITEREAD","type":"ENCRYPT"}]}""");
         Assert.Equal(1, (int?)(await registry.PostAsync("/subjects/users/versions", body)).Json["id"]);
         return registry;
     }

@@ -26,10 +26,9 @@ public sealed class VersionHazardTests(MilenaFixture milena) : IClassFixture<Mil
     }
 
     [Fact]
-    public async Task The_strict_rules_refuse_a_version_with_its_own_rules_that_loses_one_tag()
+    public async Task A_version_with_its_own_rules_that_loses_one_tag_is_refused()
     {
-        await using var registry = await StartAsync(
-            milena.Broker, options: WithoutTimeouts with { RequiresUsedTags = true });
+        await using var registry = await StartAsync(milena.Broker);
         Assert.Equal(200, (await registry.PostAsync(Users, CreateUser("PII", "PII", ["PII"]))).Status);
 
         var refused = await registry.PostAsync(Users, CreateUser("PII", "PIII", ["PII"]));
@@ -98,65 +97,22 @@ public sealed class VersionHazardTests(MilenaFixture milena) : IClassFixture<Mil
     }
 
     [Fact]
-    public async Task A_version_that_has_an_encrypted_field_in_clear_is_a_warning_until_it_is_deleted()
+    public async Task A_misspelled_tag_is_refused_in_a_first_version_and_under_inherited_rules()
     {
-        await using var registry = await StartAsync(milena.Broker);
-        await registry.PostAsync(Users, CreateUser("PII", "CALL", []));
-        await registry.PostAsync(Users, CreateUser("PII", "CALL", ["PII"]));
-        await registry.PostAsync(Users, CreateUser("RENAMED", "CALL", ["RENAMED"]));
-
-        Assert.Equal(
-            "Version 3 of the subject 'users-value' encrypts the field 'User.mail'. "
-                + "Writers that still use version 1 do not.",
-            Assert.Single(await ListAsync(registry)));
-        await registry.DeleteAsync($"{Users}/1");
-        Assert.Empty(await ListAsync(registry));
-    }
-
-    [Fact]
-    public async Task A_misspelled_tag_in_the_newest_version_is_a_warning_until_it_is_accepted()
-    {
-        await using var registry = await StartAsync(milena.Broker);
-        await registry.PostAsync(Users, CreateUser("PII", "PII", ["PII"]));
-        await registry.PostAsync(Users, CreateUser("PII", "PIII", ["PII"]));
-
-        Assert.Equal(
-            "Version 1 of the subject 'users-value' encrypts the field 'User.phone'. The newest version, 2, does not.",
-            Assert.Single(await ListAsync(registry)));
-        await registry.PutAsync("/config/users-value", new JsonObject { ["acceptedVersion"] = 2 });
-        Assert.Empty(await ListAsync(registry));
-    }
-
-    [Fact]
-    public async Task A_rule_that_has_never_encrypted_a_field_is_a_notice_until_it_is_accepted()
-    {
-        await using var registry = await StartAsync(milena.Broker);
-        await registry.PostAsync(Users, CreateUser("PIII", "CALL", ["PII"]));
-
-        Assert.Equal(
-            "The rule 'hide' encrypts nothing in version 1 of the subject 'users-value': no field has the tag PII.",
-            Assert.Single(await ListAsync(registry)));
-        Assert.True(registry.ListWarnings()[0].IsNotice);
-        await registry.PutAsync("/config/users-value", new JsonObject { ["acceptedVersion"] = 1 });
-        Assert.Empty(await ListAsync(registry));
-    }
-
-    [Fact]
-    public async Task An_inherited_rule_without_a_field_is_a_notice_only_beside_a_tag_without_a_rule()
-    {
+        const string Shared = "/subjects/:.shared:users/versions";
         await using var registry = await StartAsync(milena.Broker);
         var rules = CreateUser("PII", "PII", ["PII"])["ruleSet"]!;
         await registry.PutAsync("/config/:.shared:", new JsonObject { ["defaultRuleSet"] = rules.DeepClone() });
-        await registry.RegisterAsync(":.shared:untagged", CreateSale(scale: 2));
-        await registry.PostAsync("/subjects/:.shared:misspelled/versions", CreateUser("PIII", "PIII", []));
 
-        await registry.PostAsync(Users, CreateUser("PII", "PII", ["PII"]));
-        var withoutFields = Body("""{"type": "record", "name": "User", "fields": []}""");
-        withoutFields["ruleSet"] = rules.DeepClone();
-        Assert.Equal(200, (await registry.PostAsync(Users, withoutFields)).Status);
-        await registry.PostAsync("/subjects/own/versions", withoutFields);
+        await AssertRefusedAsync(Users, CreateUser("PIII", "CALL", ["PII"]), "no field has the tag PII");
+        await AssertRefusedAsync(Users, CreateUser("PII", "pii", ["PII"]), "'User.phone' has the tag pii");
+        await AssertRefusedAsync(Shared, CreateUser("PIII", "CALL", []), "'User.mail' has the tag PIII");
 
-        Assert.Equal([":.shared:misspelled", "own"], (await ListAsync(registry)).Select(text => text.Split('\'')[3]));
+        Assert.Equal(200, (await registry.PostAsync(Shared, CreateUser("PCI", "CALL", []))).Status);
+        Assert.Equal(200, (await registry.PostAsync($"{Users}?force=true", CreateUser("PII", "pii", ["PII"]))).Status);
+
+        async Task AssertRefusedAsync(string path, JsonObject version, string reason) =>
+            Assert.Contains(reason, (await registry.PostAsync(path, version)).AssertError(42210));
     }
 
     [Theory]

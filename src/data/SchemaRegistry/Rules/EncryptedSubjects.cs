@@ -1,0 +1,46 @@
+using System.Collections.Concurrent;
+using Milena.Schemas;
+
+namespace Milena.SchemaRegistry.Rules;
+
+/// <summary>
+/// Says which subjects of one state encrypt data. Brokers ask for each batch, so the results are cached. Thread-safe.
+/// </summary>
+internal sealed class EncryptedSubjects(SchemaReader reader, RegistryState state)
+{
+    private readonly ConcurrentDictionary<string, bool> _bySubject = new();
+    private readonly ConcurrentDictionary<string, bool> _byTopic = new();
+
+    /// <summary>Records of a subject that is named after their type can be in any topic.</summary>
+    private readonly Lazy<bool> _hasRecordSubjects = new(() => state.Subjects.Keys
+        .Where(subject => !IsNamedAfterTopic(subject) && SubjectName.ContextOf(subject) == SubjectName.DefaultContext)
+        .Any(subject => FindEncryptingVersion(state, subject) is not null));
+
+    /// <summary>Whether the subject's newest version encrypts any of its data.</summary>
+    public bool Contains(string subject) =>
+        _bySubject.GetOrAdd(subject, static (name, self) => self.EncryptsData(name), this);
+
+    public bool MayApplyTo(string topic) =>
+        _hasRecordSubjects.Value
+        || _byTopic.GetOrAdd(
+            topic, static (name, self) => self.Contains($"{name}-key") || self.Contains($"{name}-value"), this);
+
+    private static bool IsNamedAfterTopic(string subject) =>
+        subject.EndsWith("-key", StringComparison.Ordinal) || subject.EndsWith("-value", StringComparison.Ordinal);
+
+    private static (SchemaVersion Version, SchemaRules Rules)? FindEncryptingVersion(
+        RegistryState state, string subject)
+    {
+        if (state.LiveVersionsOf(subject).LastOrDefault() is { RuleSet: not null } latest
+            && SchemaRules.Of(latest.Metadata, latest.RuleSet) is { Encrypts: true } rules)
+        {
+            return (latest, rules);
+        }
+
+        return null;
+    }
+
+    private bool EncryptsData(string subject) =>
+        FindEncryptingVersion(state, subject) is (var latest, var rules)
+        && (reader.TryRead(state, latest) is not { } schema || rules.EncryptsDataOf(schema));
+}
