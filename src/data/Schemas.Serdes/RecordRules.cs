@@ -1,3 +1,4 @@
+using System.Collections.Immutable;
 using System.Text;
 using Milena.Client;
 using Milena.Schemas.Rules;
@@ -51,6 +52,11 @@ internal sealed record ReadingRules(
 internal sealed class RecordRules(SchemaSerdeOptions options, KeyCache? keys)
 {
     private const string RuleNameHeader = "__rule.name";
+
+    private ImmutableHashSet<string> _decryptedTopics = [];
+
+    /// <inheritdoc cref="IDecryptingSerde.HasDecrypted"/>
+    public bool HasDecrypted(string topic) => _decryptedTopics is { IsEmpty: false } topics && topics.Contains(topic);
 
     /// <summary>Fetches the keys that <see cref="RunOnWrite"/> will need.</summary>
     /// <param name="serialize">Gives the record's data. Only called if a key depends on it.</param>
@@ -151,6 +157,12 @@ internal sealed class RecordRules(SchemaSerdeOptions options, KeyCache? keys)
             if (rules.Rules is { } readerRules)
             {
                 data = readerRules.Run(data, messageIndexes, skippedRule, dataKeys);
+            }
+
+            // A rule may let a reader without the key pass the ciphertext on.
+            if (dataKeys is { HasProvidedKey: true })
+            {
+                ImmutableInterlocked.Update(ref _decryptedTopics, static (all, topic) => all.Add(topic), part.Topic);
             }
 
             return data;

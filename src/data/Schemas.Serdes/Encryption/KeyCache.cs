@@ -17,12 +17,15 @@ internal sealed class KeyCache(KeyRegistry registry, SchemaRegistryOptions optio
     /// <summary>How long a key stays usable after its maximum age, for records that were just prepared.</summary>
     private static readonly TimeSpan GracePeriod = TimeSpan.FromMinutes(5);
 
+    /// <summary>A registry deletes a key permanently no earlier than this after its soft deletion.</summary>
+    private static readonly TimeSpan MaxWriteKeyAge = TimeSpan.FromMinutes(1);
+
     private readonly EarlyErasureCounts _earlyErasures = new(registry, options.Time);
     private readonly ConcurrentDictionary<(string Subject, KeyName Name), Entry> _entries = new();
     private readonly ConcurrentDictionary<(string Subject, KeyName Name), Lazy<Task>> _pendingFetches = new();
     private long _lastEvictionTimestamp = options.Time.GetTimestamp();
 
-    public IDataKeys GetPreparedKeys(string subject) => new Prepared(this, subject);
+    public Prepared GetPreparedKeys(string subject) => new(this, subject);
 
     /// <summary>Fetches the keys that rules need for one record.</summary>
     /// <param name="names">The key of each rule, as in <see cref="DataRules.Keys"/>.</param>
@@ -83,10 +86,17 @@ internal sealed class KeyCache(KeyRegistry registry, SchemaRegistryOptions optio
     /// Whether a cached entry can be used without fetching it again. A cached "not found" never can: a writer may
     /// create the key at any moment, and that writer's records must be readable immediately.
     /// </summary>
-    private bool IsFresh(string subject, KeyName name) =>
-        _entries.TryGetValue((subject, name), out var entry)
-        && !entry.IsAbsent
-        && options.Time.GetElapsedTime(entry.AskedAt) < options.KeyMaxAge;
+    private bool IsFresh(string subject, KeyName name)
+    {
+        if (!_entries.TryGetValue((subject, name), out var entry) || entry.IsAbsent)
+        {
+            return false;
+        }
+
+        var age = options.Time.GetElapsedTime(entry.AskedAt);
+        var isForWriting = name.Version is null;
+        return age < options.KeyMaxAge && (!isForWriting || age < MaxWriteKeyAge);
+    }
 
     private Task StartOrJoinFetchAsync(string subject, KeyName name, CancellationToken cancellation)
     {
@@ -160,9 +170,17 @@ internal sealed class KeyCache(KeyRegistry registry, SchemaRegistryOptions optio
         public bool IsAbsent => Key is null && Problem is null;
     }
 
-    private sealed class Prepared(KeyCache cache, string subject) : IDataKeys
+    /// <summary>The keys for one record.</summary>
+    public sealed class Prepared(KeyCache cache, string subject) : IDataKeys
     {
-        public DataKey Find(KeyName name) => cache.GetCachedKey(subject, name);
+        public bool HasProvidedKey { get; private set; }
+
+        public DataKey Find(KeyName name)
+        {
+            var key = cache.GetCachedKey(subject, name);
+            HasProvidedKey = true;
+            return key;
+        }
 
         public void ReportMismatch(KeyName name)
         {

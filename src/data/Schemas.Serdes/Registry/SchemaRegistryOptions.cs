@@ -58,7 +58,7 @@ public sealed class SchemaRegistryOptions
 
     /// <summary>
     /// How long a data key is used before the registry is asked for it again. A deleted key stops working within this
-    /// time.
+    /// time. Writers ask at least every minute.
     /// </summary>
     public TimeSpan KeyMaxAge { get; init; } = TimeSpan.FromMinutes(1);
 

@@ -146,11 +146,16 @@ internal sealed class PartitionQueue<TKey, TValue>(
     ISerde<TValue> values,
     TimestampExtractor<TKey, TValue>? extractTimestamp,
     TaskContext context,
-    ErrorHandling errors)
+    ErrorHandling errors,
+    PlaintextGuard guard)
     : PartitionQueue(partition, context.QueueOrder)
 {
     private readonly SerdeBytes<TKey> _keys = new(keys, partition.Topic, isKey: true);
     private readonly SerdeBytes<TValue> _values = new(values, partition.Topic, isKey: false);
+
+    // The serdes that may decrypt, until the guard has let their first decrypted record pass.
+    private IDecryptingSerde? _unguardedKeys = keys as IDecryptingSerde;
+    private IDecryptingSerde? _unguardedValues = values as IDecryptingSerde;
 
     /// <summary>
     /// The next record, once it is decoded. Later records stay undecoded, because decoded objects that wait in the
@@ -180,6 +185,8 @@ internal sealed class PartitionQueue<TKey, TValue>(
     {
         // Not through the field, because storing references in an old object is slow.
         var (record, error, origin, isTooFarAhead) = _hasHead ? _head : DecodeRecord(HeadQueue.Peek());
+        GuardDecryptedData(ref _unguardedKeys, isKey: true);
+        GuardDecryptedData(ref _unguardedValues, isKey: false);
         var raw = HeadQueue.Dequeue();
         _head = default;
         _hasHead = false;
@@ -227,6 +234,15 @@ internal sealed class PartitionQueue<TKey, TValue>(
         ProcessedEndOffset = raw.Offset + 1;
         ProcessedLeaderEpoch = raw.LeaderEpoch;
         MaxProcessedTimeMs = Math.Max(MaxProcessedTimeMs, record.TimestampMs);
+    }
+
+    private void GuardDecryptedData(ref IDecryptingSerde? serde, bool isKey)
+    {
+        if (serde is not null && serde.HasDecrypted(Partition.Topic))
+        {
+            guard.CheckInternalTopics(serde, Partition.Topic, isKey);
+            serde = null;
+        }
     }
 
     private void ForwardToSource(in Record<TKey, TValue> record)

@@ -18,6 +18,7 @@ internal sealed class StreamTask
 
     private readonly List<Changelog> _changelogs = [];
     private readonly Dictionary<SourceDefinition, Node> _sources;
+    private readonly Topology _topology;
     private readonly TopicNames _names;
     private readonly ErrorHandling _errors;
 
@@ -32,6 +33,7 @@ internal sealed class StreamTask
         Topology topology, IEnumerable<NodeDefinition> definitions, TaskContext context, ErrorHandling errors)
     {
         Context = context;
+        _topology = topology;
         _errors = errors;
         context.Errors = errors;
         _names = topology.CreateTopicNames(context.ApplicationId);
@@ -132,7 +134,8 @@ internal sealed class StreamTask
             ?? throw new StreamsException($"No source of task {Id} reads the topic {partition.Topic}.");
         if (!_queues.ContainsKey(partition))
         {
-            _queues.Add(partition, source.CreateQueue(_sources[source], partition, Context, _errors));
+            var guard = new PlaintextGuard(_topology, source, Context.ApplicationId);
+            _queues.Add(partition, source.CreateQueue(_sources[source], partition, Context, _errors, guard));
             _queues[partition].Watermark = Context.Watermarks.Add(source, partition);
             _queueArray = [.. _queues.Values];
             Context.Queues = _queueArray;

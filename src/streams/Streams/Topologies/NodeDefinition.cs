@@ -127,7 +127,7 @@ internal abstract class SourceDefinition(string name, IReadOnlyList<string> topi
     public abstract bool ExtractsTimes { get; }
 
     public abstract PartitionQueue CreateQueue(
-        Node node, TopicPartition partition, TaskContext context, ErrorHandling errors);
+        Node node, TopicPartition partition, TaskContext context, ErrorHandling errors, PlaintextGuard guard);
 }
 
 internal sealed class SourceDefinition<TKey, TValue>(
@@ -163,7 +163,7 @@ internal sealed class SourceDefinition<TKey, TValue>(
     public override Node Create(TopicNames names) => new PassThrough<TKey, TValue>();
 
     public override PartitionQueue CreateQueue(
-        Node node, TopicPartition partition, TaskContext context, ErrorHandling errors) =>
+        Node node, TopicPartition partition, TaskContext context, ErrorHandling errors, PlaintextGuard guard) =>
         new PartitionQueue<TKey, TValue>(
-            (Receiver<TKey, TValue>)node, partition, keys, values, timestamps, context, errors);
+            (Receiver<TKey, TValue>)node, partition, keys, values, timestamps, context, errors, guard);
 }

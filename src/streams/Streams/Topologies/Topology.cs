@@ -10,6 +10,7 @@ public sealed partial class Topology
     private readonly Dictionary<string, StoreDefinition> _stores = [];
     private readonly Dictionary<string, int?> _internalTopics = [];
     private readonly List<HashSet<string>> _copartitioned = [];
+    private readonly HashSet<string> _plaintextTopics = [];
 
     internal IReadOnlyCollection<NodeDefinition> Nodes => _nodes.Values;
 
@@ -20,6 +21,8 @@ public sealed partial class Topology
 
     /// <summary>Groups of source names. The topics of each group must have the same partition count.</summary>
     internal IReadOnlyList<IReadOnlySet<string>> Copartitioned => _copartitioned;
+
+    internal IReadOnlySet<string> PlaintextTopics => _plaintextTopics;
 
     /// <summary>Null unless the commits name consistent cuts, which needs <see cref="HasOneTask"/>.</summary>
     internal SingleTask? SingleTask { get; set; }
@@ -32,6 +35,15 @@ public sealed partial class Topology
     {
         get => field || SingleTask is not null;
         set;
+    }
+
+    /// <summary>Declares that an internal topic gets no secret data, although a source decrypts its records.</summary>
+    /// <param name="internalTopic">Its name without the application id, such as <c>counts-changelog</c>.</param>
+    /// <returns>This topology.</returns>
+    public Topology AllowPlaintext(string internalTopic)
+    {
+        _plaintextTopics.Add(internalTopic);
+        return this;
     }
 
     /// <summary>Sources, steps and sinks, in the text form of Kafka Streams.</summary>
