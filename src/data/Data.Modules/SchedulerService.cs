@@ -1,4 +1,5 @@
 using System.Collections.Concurrent;
+using System.Net;
 using Microsoft.Extensions.Logging;
 using Milena.Client;
 using Milena.Host;
@@ -9,6 +10,7 @@ using Milena.Metadata.Image;
 using Milena.Model;
 using Milena.Platform;
 using Milena.Scheduler;
+using Milena.Security;
 
 namespace Milena.Data.Modules;
 
@@ -173,7 +175,35 @@ public sealed partial class SchedulerService : INodeService
             _node.ClientOptionsOf(SchedulerAuthorizer.ServiceName),
             _indexDirectory,
             () => FindDeliveryProblem(partition),
-            _broker.DryRun.FindProblemsAsync);
+            _broker.DryRun.FindProblemsAsync,
+            _broker.Authorizer is AllowAllAuthorizer ? null : owner => FindOwnerProblem(partition, owner));
+
+    private string? FindOwnerProblem(SchedulePartition partition, string? storedOwner)
+    {
+        Requester owner;
+        if (storedOwner is not null)
+        {
+            owner = Requester.FromText(storedOwner);
+        }
+        else if (_node.Configuration.SettingsOf<SchedulerSettings>().DefaultOwner is { } defaultOwner)
+        {
+            owner = new Requester(defaultOwner, IPAddress.Loopback.ToString());
+        }
+        else
+        {
+            return $"It has no owner. Write it again, or start the brokers with {SchedulerModule.DefaultOwner}.";
+        }
+
+        // The permission for a schedule topic includes that for its target.
+        var topic = partition.Source.Topic;
+        if (_broker.Authorizer.IsAllowed(owner.Principal, owner.Host, Operation.Write, Resource.Topic(topic)))
+        {
+            return null;
+        }
+
+        return $"Its owner {owner.Principal} may not write to both {topic} and {partition.Target}. "
+            + "Grant that, cancel the schedule, or let another user write it again.";
+    }
 
     private MilenaClient ConnectClient(ClientOptions options)
     {

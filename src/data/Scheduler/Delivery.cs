@@ -7,9 +7,13 @@ namespace Milena.Scheduler;
 public delegate Task<string?[]> TargetCheck(
     string topic, IReadOnlyList<byte[]> batches, CancellationToken cancellation);
 
+/// <summary>Says why a schedule's owner may not write to the target now, or returns null.</summary>
+/// <param name="owner">As the broker has stored it; null for a schedule without an owner.</param>
+public delegate string? OwnerCheck(string? owner);
+
 /// <summary>The outcome of a delivery transaction.</summary>
 /// <param name="Rejected">
-/// The schedules whose record or tombstone was rejected for its content. Nothing was then delivered.
+/// The schedules whose record or tombstone was rejected for its content or owner. Nothing was then delivered.
 /// </param>
 internal sealed record DeliveryResult(bool IsCommitted, IReadOnlyList<(Schedule Schedule, string Reason)> Rejected);
 
@@ -30,7 +34,11 @@ internal sealed record DeliveryResult(bool IsCommitted, IReadOnlyList<(Schedule 
 /// </remarks>
 /// <param name="findObstacle">Returns the reason why nothing may be delivered now; null if there is none.</param>
 internal sealed class Delivery(
-    MilenaClient client, SchedulePartition partition, Func<string?> findObstacle, TargetCheck? checkTarget)
+    MilenaClient client,
+    SchedulePartition partition,
+    Func<string?> findObstacle,
+    TargetCheck? checkTarget,
+    OwnerCheck? checkOwner)
     : IAsyncDisposable
 {
     private static readonly DeliveryResult Committed = new(IsCommitted: true, []);
@@ -59,6 +67,11 @@ internal sealed class Delivery(
     public async Task<DeliveryResult> DeliverAsync(
         List<Schedule> schedules, ScheduleReader reader, CancellationToken cancellation)
     {
+        if (FindDenials(schedules) is { } denied)
+        {
+            return denied;
+        }
+
         var rejected = await PredictRejectionsAsync(schedules, cancellation);
         if (rejected.Count > 0)
         {
@@ -70,6 +83,21 @@ internal sealed class Delivery(
     }
 
     public ValueTask DisposeAsync() => _producer?.DisposeAsync() ?? ValueTask.CompletedTask;
+
+    /// <returns>Null if all owners may write to the target.</returns>
+    private DeliveryResult? FindDenials(List<Schedule> schedules)
+    {
+        var denied = new List<(Schedule Schedule, string Reason)>();
+        foreach (var owned in schedules.GroupBy(schedule => schedule.Owner))
+        {
+            if (checkOwner?.Invoke(owned.Key) is { } reason)
+            {
+                denied.AddRange(owned.Select(schedule => (schedule, reason)));
+            }
+        }
+
+        return denied.Count == 0 ? null : new DeliveryResult(IsCommitted: false, denied);
+    }
 
     /// <summary>
     /// A rejection inside the transaction would abort the other records after they were written, and read_uncommitted
@@ -147,13 +175,13 @@ internal sealed class Delivery(
             return claimFailure;
         }
 
-        // Claiming can be blocked for a long time by a user's open transaction. Delivery may have been paused since.
+        // Claiming can be blocked for a long time by a user's open transaction. A pause or denial may come meanwhile.
         if (findObstacle() is not null)
         {
             return Aborted;
         }
 
-        return await SendToTargetAsync(producer, schedules, cancellation);
+        return FindDenials(schedules) ?? await SendToTargetAsync(producer, schedules, cancellation);
     }
 
     /// <summary>Writes the schedules' tombstones, and checks that no schedule changed before its tombstone.</summary>

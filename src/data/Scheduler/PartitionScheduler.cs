@@ -87,6 +87,7 @@ public sealed partial class PartitionScheduler : IAsyncDisposable
     private readonly string _indexPath;
     private readonly Func<string?> _findObstacle;
     private readonly TargetCheck? _checkTarget;
+    private readonly OwnerCheck? _checkOwner;
     private readonly ILogger _logger;
     private readonly CancellationTokenSource _stopping = new();
     private readonly Task _running;
@@ -112,18 +113,21 @@ public sealed partial class PartitionScheduler : IAsyncDisposable
     /// Says why nothing may be delivered now, or returns null. It is called often, and from any thread.
     /// </param>
     /// <param name="checkTarget">Null to learn of a rejection only by sending the record.</param>
+    /// <param name="checkOwner">Null to deliver the schedules of all owners.</param>
     public PartitionScheduler(
         SchedulePartition partition,
         Func<ClientOptions, MilenaClient> connect,
         ClientOptions options,
         string folder,
         Func<string?> findObstacle,
-        TargetCheck? checkTarget = null)
+        TargetCheck? checkTarget = null,
+        OwnerCheck? checkOwner = null)
     {
         _partition = partition;
         _connect = connect;
         _findObstacle = findObstacle;
         _checkTarget = checkTarget;
+        _checkOwner = checkOwner;
         _options = options with
         {
             AllowTopicCreation = false,
@@ -216,7 +220,7 @@ public sealed partial class PartitionScheduler : IAsyncDisposable
         await using var abortAtDeadline = closeDeadline.Token.Register(() => _ = client.AbortAsync());
         await using var startDeadlineOnStop = stopping.Register(() => closeDeadline.CancelAfter(CloseTimeout));
         await using var reader = new ScheduleReader(client, _partition, index, _logger);
-        await using var delivery = new Delivery(client, _partition, _findObstacle, _checkTarget);
+        await using var delivery = new Delivery(client, _partition, _findObstacle, _checkTarget, _checkOwner);
         await delivery.TakeOverAsync(stopping);
         if (await reader.FindEndAsync(stopping) >= LargeEndOffset)
         {

@@ -13,6 +13,11 @@ internal sealed record Schedule(
 {
     public byte[]? DeliveredKey => Schedules.GetDeliveredKey(Key, Headers);
 
+    /// <summary>Null if the broker that has stored the schedule had no authorizer, or an earlier release.</summary>
+    public string? Owner => Headers.LastOrDefault(header => header.Key == Schedules.OwnerHeader).Value is { } text
+        ? Encoding.UTF8.GetString(text)
+        : null;
+
     public IReadOnlyList<KeyValuePair<string, byte[]?>> TombstoneHeaders =>
         [new(Schedules.SentHeader, Encoding.ASCII.GetBytes(Offset.ToString(CultureInfo.InvariantCulture)))];
 

@@ -83,5 +83,5 @@ internal static class ForwardedHeaders
     private static bool IdentifiesWrite(string name) => name is KeyIndexes.AppendIdHeader or Schedules.SentHeader;
 
     private static bool ControlsDelivery(string name) =>
-        name is Schedules.AtHeader or Schedules.AfterHeader or Schedules.KeyHeader;
+        name is Schedules.AtHeader or Schedules.AfterHeader or Schedules.KeyHeader or Schedules.OwnerHeader;
 }

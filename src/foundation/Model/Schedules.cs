@@ -15,6 +15,9 @@ internal static class Schedules
     public const string AfterHeader = "milena.deliver.after";
     public const string KeyHeader = "milena.deliver.key";
 
+    /// <summary>Names the requester that has written a schedule. Brokers with an authorizer set it.</summary>
+    public const string OwnerHeader = "milena.deliver.owner";
+
     /// <summary>Tells the tombstone of a delivery from a cancel. Its value is the schedule's offset, as text.</summary>
     public const string SentHeader = "milena.sent";
 

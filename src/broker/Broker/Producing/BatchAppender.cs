@@ -241,6 +241,16 @@ internal sealed class BatchAppender(
         }
 
         var rules = CreateBatchRules(leader, settings, header, batch, out var schemaCheck);
+        byte[]? owner = null;
+        if (rules.RecordCheck is ScheduleCheck)
+        {
+            (error, message) = ScheduleOwners.FindOwner(batch, header, leader.TopicPartition.Topic, out owner);
+            if (error != ErrorCode.None)
+            {
+                return RejectBatch(append, error, message);
+            }
+        }
+
         var validation = BatchValidator.Validate(bytes.Span, rules);
         if (!validation.IsValid)
         {
@@ -252,9 +262,16 @@ internal sealed class BatchAppender(
             return RejectInvalidBatch(append, validation);
         }
 
-        var completion = new AppendCompletion(validation.Replacement ?? context.HoldBytes());
+        var replacement = validation.Replacement;
+        if (owner is not null)
+        {
+            replacement = ScheduleOwners.WriteOwner((replacement?.Memory ?? bytes).Span, owner, rules);
+            validation.Replacement?.Dispose();
+        }
+
+        var completion = new AppendCompletion(replacement ?? context.HoldBytes());
         append.Outcome = completion.Task;
-        var storedBytes = validation.Replacement?.Memory ?? bytes;
+        var storedBytes = replacement?.Memory ?? bytes;
         // Several clients default to acks=1. What only the leader has is lost when it is replaced, so they wait too.
         var acks = request.Acks == 0 ? request.Acks : (short)-1;
         var timeoutMs = request.Acks == 1 ? ReplicaActor.Append.ExtendTimeout(request.TimeoutMs) : request.TimeoutMs;

@@ -8,8 +8,11 @@ using Milena.Client.Hosting;
 using Milena.Host.Metrics;
 using Milena.Metrics;
 using Milena.Model;
+using Milena.Node;
 using Milena.Scheduler;
+using Milena.Security;
 using Milena.Support;
+using Milena.Support.Nodes;
 using static Milena.Data.Integration.Tests.Scheduling.ScheduledTopic;
 
 namespace Milena.Data.Integration.Tests.Scheduling;
@@ -272,6 +275,68 @@ public sealed class DeliveryTests(SchedulerNode node) : IClassFixture<SchedulerN
         await topic.SetAsync(PausedSetting, "false");
         var records = await topic.ReceiveAsync(Count);
         Assert.Equal(Count, records.Where(record => record.Value == value).DistinctBy(record => record.Key).Count());
+    }
+
+    [Theory]
+    [InlineData(CompressionCodec.None)]
+    [InlineData(CompressionCodec.Zstd)]
+    public async Task A_schedule_waits_while_its_writer_may_not_write_to_the_target(CompressionCodec codec)
+    {
+        var topic = await CreateAsync(Client, settings: $"{PausedSetting}=true");
+        await using var alice = node.ClientOf(Principal.User("alice"));
+        await SetAclAsync(AclPattern.Prefixed, AclPermission.Allow);
+        await using var producer = alice.CreateProducer(new ProducerOptions { Compression = codec });
+        var forged = Headers("milena.deliver.after=0s", "trace=1", "milena.deliver.owner=User:ANONYMOUS");
+        await producer.SendAsync(topic.Name, "a"u8.ToArray(), "of alice"u8.ToArray(), forged);
+        await topic.SendAsync("b", "of the admin", "milena.deliver.after=0s");
+
+        await SetAclAsync(AclPattern.Literal, AclPermission.Deny);
+        await topic.SetAsync(PausedSetting, "false");
+
+        var status = await topic.WaitForStatusAsync(node.Node, status => status is { Delivered: 1, Pending: 1 });
+        Assert.Contains("Its owner User:alice may not write", status.Problem, StringComparison.Ordinal);
+        Assert.Equal("of the admin", (await topic.ReceiveAsync(1))[0].Value);
+
+        await Client.Admin.DeleteAclsAsync([new(ResourceName: topic.Target, Permission: AclPermission.Deny)]);
+        var delivered = (await topic.ReceiveAsync(2))[1];
+        Assert.Equal(("of alice", "trace"), (delivered.Value, Assert.Single(delivered.Headers).Key));
+
+        async Task SetAclAsync(AclPattern pattern, AclPermission permission)
+        {
+            var rule = new AclRule(AclResourceType.Topic, topic.Target, "User:alice", AclOperation.Write);
+            rule = rule with { Permission = permission, Pattern = pattern };
+            (await Client.Admin.CreateAclsAsync([rule])).ThrowIfFailed();
+        }
+    }
+
+    [Fact]
+    public async Task Schedules_from_before_the_authorizer_wait_for_a_default_owner()
+    {
+        await using var cluster =
+            await InProcessCluster.StartedAsync(NodeModules.All, 1, [.. NodeProcess.SmallCoordinators]);
+        await using (var open = cluster[1].CreateClient())
+        {
+            await open.Admin.CreateTopicAsync("now", 1);
+            await open.Admin.CreateTopicAsync("later", 1, 1, SettingsFor("now", $"{PausedSetting}=true"));
+            await open.ScheduleAsync("later", "key", "old", Now);
+        }
+
+        await using (var secured = await RestartAsync())
+        {
+            var topic = new ScheduledTopic(secured, "later", "now");
+            await topic.SetAsync(PausedSetting, "false");
+            await topic.WaitForStatusAsync(cluster[1], status => status.Problem?.Contains("has no owner") == true);
+        }
+
+        await using var owned = await RestartAsync("--set", "milena.schedules.default-owner=User:ANONYMOUS");
+        Assert.Equal("old", (await new ScheduledTopic(owned, "later", "now").ReceiveAsync(1))[0].Value);
+
+        async Task<MilenaClient> RestartAsync(params string[] more)
+        {
+            await cluster.StopAsync(1);
+            var restarted = await cluster.StartAsync(1, join: "", more: [.. SchedulerNode.Settings, .. more]);
+            return restarted.CreateClient();
+        }
     }
 
     [Fact]

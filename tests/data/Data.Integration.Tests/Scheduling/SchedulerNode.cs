@@ -12,6 +12,13 @@ namespace Milena.Data.Integration.Tests.Scheduling;
 /// </summary>
 public sealed class SchedulerNode : IAsyncLifetime
 {
+    public static string[] Settings =>
+    [
+        .. NodeProcess.SmallCoordinators,
+        "--set", "authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer",
+        "--set", "super.users=User:ANONYMOUS",
+    ];
+
     public InProcessCluster Cluster { get; private set; } = null!;
 
     public MilenaNode Node => Cluster[1];
@@ -24,14 +31,7 @@ public sealed class SchedulerNode : IAsyncLifetime
 
     public async Task InitializeAsync()
     {
-        Cluster = await InProcessCluster.StartedAsync(
-            NodeModules.All,
-            1,
-            [
-                .. NodeProcess.SmallCoordinators,
-                "--set", "authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer", "--set",
-                "super.users=User:ANONYMOUS",
-            ]);
+        Cluster = await InProcessCluster.StartedAsync(NodeModules.All, 1, Settings);
         Client = Node.CreateClient();
     }
 
