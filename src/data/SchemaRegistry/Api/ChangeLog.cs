@@ -26,12 +26,6 @@ internal static partial class ChangeLog
 
     [LoggerMessage(
         Level = LogLevel.Warning,
-        Message = "A data key of {Subject} was deleted permanently within a minute of its soft deletion. "
-            + "Writers may still have it, and what they write with it cannot be read")]
-    public static partial void DekDeletedEarly(ILogger log, string subject);
-
-    [LoggerMessage(
-        Level = LogLevel.Warning,
         Message = "Version {Version} of {Subject} changes {Changes}. "
             + "Readers that use another version than the writer may get wrong values")]
     public static partial void UnitsChanged(ILogger log, int version, string subject, string changes);

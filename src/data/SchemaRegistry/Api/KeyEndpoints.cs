@@ -265,6 +265,7 @@ internal sealed class KeyEndpoints(KeyLog log, RegistryOptions options, ILogger 
     {
         var path = AuthorizeDekPath(context, Operation.Delete);
         var erasesOwner = action == KeyAction.DeleteForGood && Dek.RemoveOwner(path.Subject) != path.Subject;
+        var isForced = context.GetQueryFlag("force");
 
         // WriteAsync may run the callback more than once. The flag tells later runs that they are retries.
         var isRepeated = false;
@@ -274,6 +275,11 @@ internal sealed class KeyEndpoints(KeyLog log, RegistryOptions options, ILogger 
             {
                 var decision = KeyChanges.ChangeDeks(state, path, action, isRepeated, NowMs);
                 var deks = KeyChanges.FindDeks(state, path, withDeleted: true);
+                if (action == KeyAction.DeleteForGood && !isForced)
+                {
+                    KeyChanges.RequireUncached(deks, NowMs);
+                }
+
                 mayBeCached |= deks.Any(dek => dek.MayBeCached(NowMs));
                 isRepeated = true;
                 var erasures = action == KeyAction.DeleteForGood ? deks.Select(KeyState.ToErasureRecord) : [];
@@ -289,11 +295,6 @@ internal sealed class KeyEndpoints(KeyLog log, RegistryOptions options, ILogger 
             context.RequestAborted,
             needsWrittenState: true);
         ChangeLog.DekChanged(logger, path.Subject, path.Kek, action);
-        if (action == KeyAction.DeleteForGood && mayBeCached)
-        {
-            ChangeLog.DekDeletedEarly(logger, path.Subject);
-        }
-
         if (erasesOwner && mayBeCached)
         {
             // The owner may return as soon as the caller has the response.

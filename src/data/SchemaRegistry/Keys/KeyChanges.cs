@@ -148,7 +148,8 @@ internal static class KeyChanges
             }
         }
 
-        return new(dek, [KeyState.RecordOf(dek)]);
+        var stored = dek with { DeletedAtMs = dek.Deleted == true ? nowMs : null };
+        return new(dek, [KeyState.RecordOf(stored)]);
     }
 
     /// <summary>Soft-deletes, permanently deletes or restores a KEK.</summary>
@@ -212,6 +213,18 @@ internal static class KeyChanges
         }
 
         return new(deks.Count, [.. deks.Select(dek => new KeyValuePair<RecordKey, byte[]?>(dek.Key, null))]);
+    }
+
+    /// <summary>Refuses a permanent deletion until all writers have seen the soft one.</summary>
+    public static void RequireUncached(IEnumerable<Dek> deks, long nowMs)
+    {
+        if (deks.Where(dek => dek.MayBeCached(nowMs)).MaxBy(dek => dek.DeletedAtMs) is { } cached)
+        {
+            var waitMs = (cached.DeletedAtMs ?? nowMs) + Dek.KeyMaxAgeMs - nowMs;
+            throw RegistryErrors.NotPermitted(
+                $"Writers may still encrypt with the key '{cached.Subject}', and their records would be unreadable. "
+                    + $"Repeat the request in {Math.Ceiling(waitMs / 1000.0)} s.");
+        }
     }
 
     /// <summary>Returns the record that makes writers fetch the keys of their owners again.</summary>

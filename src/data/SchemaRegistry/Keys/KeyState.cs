@@ -43,8 +43,8 @@ internal sealed record Dek(
     long? Ts,
     bool? Deleted)
 {
-    /// <summary>How long serializers keep a key by default.</summary>
-    private const long KeyMaxAgeMs = TimeSpan.MillisecondsPerMinute;
+    /// <summary>How long writers keep a key at most.</summary>
+    public const long KeyMaxAgeMs = TimeSpan.MillisecondsPerMinute;
 
     /// <summary>The source, KEK and fork from which a mirror has the key. Only they may delete it.</summary>
     public string? CopiedFrom { get; init; }

@@ -109,7 +109,8 @@ internal sealed class RemoteKeys(RemoteRegistry registry)
             await registry.SendAsync(HttpMethod.Delete, path, body: null, cancellation);
         }
 
-        await registry.SendAsync(HttpMethod.Delete, $"{path}&permanent=true", body: null, cancellation);
+        // The source's writers have stopped at the cutover.
+        await registry.SendAsync(HttpMethod.Delete, $"{path}&permanent=true&force=true", body: null, cancellation);
     }
 
     private async Task<List<int>?> ListVersionsAsync(

@@ -479,7 +479,7 @@ public sealed class MirroredServiceTests : IAsyncLifetime
         Assert.Contains("people-value@1 differs", refused.Message);
 
         await SendAsync(HttpMethod.Delete, there, dek);
-        await SendAsync(HttpMethod.Delete, there, $"{dek}?permanent=true");
+        await SendAsync(HttpMethod.Delete, there, $"{dek}?permanent=true&force=true");
         await FailBackAsync();
         Assert.Equal("BBBB", (string?)(await SendAsync(HttpMethod.Get, there, dek)).Body!["encryptedKeyMaterial"]);
 

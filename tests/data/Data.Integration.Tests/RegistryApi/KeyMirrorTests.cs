@@ -248,7 +248,7 @@ public sealed class KeyMirrorTests(MilenaFixture milena) : IClassFixture<MilenaF
     private static async Task ForgetAsync(RegistryInTest registry, KeyName key)
     {
         await registry.DeleteAsync(key.Path);
-        await registry.DeleteAsync($"{key.Path}&permanent=true");
+        await registry.DeleteAsync($"{key.Path}&permanent=true&force=true");
     }
 
     private static async Task<string?> FindMaterialAsync(RegistryInTest registry, KeyName key) =>

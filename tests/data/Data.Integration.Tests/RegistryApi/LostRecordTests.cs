@@ -1,6 +1,9 @@
 using System.Text.Json.Nodes;
 using Milena.Client;
+using Milena.Http;
 using Milena.Model;
+using Milena.SchemaRegistry.Keys;
+using Milena.SchemaRegistry.Storage;
 using Milena.Support;
 using Milena.Testing;
 using static Milena.Data.Integration.Tests.RegistryApi.RegistryInTest;
@@ -72,14 +75,25 @@ public sealed class LostRecordTests(MilenaFixture milena) : IClassFixture<Milena
     }
 
     [Fact]
-    public async Task A_key_that_is_deleted_permanently_while_writers_may_have_it_is_logged()
+    public async Task A_key_is_not_deleted_permanently_while_writers_may_have_it()
     {
-        using var logs = new CapturedLogs();
-        await using var registry = await StartAsync(milena.Broker, logs: logs);
+        const string Key = $"{Keks}/k/deks/a-value";
+        await using var registry = await StartAsync(milena.Broker);
         await AddKeyAsync(registry);
-        await registry.DeleteAsync($"{Keks}/k/deks/a-value");
-        Assert.Equal(204, (await registry.DeleteAsync($"{Keks}/k/deks/a-value?permanent=true")).Status);
-        Assert.Contains(logs.Messages, message => message.Contains("Writers may still", StringComparison.Ordinal));
+        await registry.DeleteAsync(Key);
+        var state = await registry.Local.Keys.ReadAsync(Wait.Token());
+        var deleted = Assert.Single(state.GetDeks("k"));
+        var deletedAtMs = deleted.DeletedAtMs!.Value;
+
+        var error = Assert.Throws<RejectedException>(() => KeyChanges.RequireUncached([deleted], deletedAtMs + 59_001));
+        Assert.Contains("Repeat the request in 1 s", error.Message, StringComparison.Ordinal);
+        KeyChanges.RequireUncached([deleted], deletedAtMs + 60_000);
+
+        // The registry reads the wall clock, so a later time keeps the deletion recent on a slow machine.
+        var recent = KeyState.RecordOf(deleted with { DeletedAtMs = deletedAtMs + TimeSpan.MillisecondsPerDay });
+        await registry.Local.Keys.WriteAsync(_ => new WriteDecision<bool>(true, [recent]), Wait.Token());
+        (await registry.DeleteAsync($"{Key}?permanent=true")).AssertError(42205);
+        Assert.Equal(204, (await registry.DeleteAsync($"{Key}?permanent=true&force=true")).Status);
     }
 
     private static async Task AddKeyAsync(RegistryInTest registry, string query = "")

@@ -198,7 +198,7 @@ public sealed class FieldEncryptionTests(MilenaFixture milena) : IClassFixture<M
         Assert.Equal(Alice, await serde.ReadAsync(ofAlice));
         await AssertRejectedAsync("is deleted", () => serde.WriteAsync(Alice));
 
-        Assert.Equal(204, (await _server.DeleteAsync($"{Deks}/users-value@1?permanent=true")).Status);
+        Assert.Equal(204, (await _server.DeleteAsync($"{Deks}/users-value@1?permanent=true&force=true")).Status);
         _clock.Advance(TimeSpan.FromMinutes(1));
         await AssertRejectedAsync("no data key of 'users-value@1'", () => serde.ReadAsync(ofAlice));
         Assert.Equal(bob, await serde.ReadAsync(ofBob));
@@ -220,7 +220,7 @@ public sealed class FieldEncryptionTests(MilenaFixture milena) : IClassFixture<M
         Assert.Equal(Alice, await reader.ReadAsync(old));
 
         await _server.DeleteAsync($"{Deks}/users-value@1");
-        Assert.Equal(204, (await _server.DeleteAsync($"{Deks}/users-value@1?permanent=true")).Status);
+        Assert.Equal(204, (await _server.DeleteAsync($"{Deks}/users-value@1?permanent=true&force=true")).Status);
         // The registry has delayed its response by this time.
         _clock.Advance(TimeSpan.FromSeconds(1));
         var returned = await writer.WriteAsync(Alice);
@@ -252,6 +252,46 @@ public sealed class FieldEncryptionTests(MilenaFixture milena) : IClassFixture<M
         }
 
         Assert.Equal(1, handler.CountRequests);
+    }
+
+    [Fact]
+    public async Task A_writer_sees_a_soft_deletion_within_a_minute_whatever_its_cache()
+    {
+        await RegisterAsync("users", PersonSchema, CreateRule());
+        using var registry = new SchemaRegistryClient(
+            _server.Url,
+            new() { KeyServices = [new LocalKeyService(Secret)], Time = _clock, KeyMaxAge = TimeSpan.FromHours(1) });
+        var writer = registry.Avro<Person>(Latest);
+        await writer.WriteAsync(Alice);
+
+        await _server.DeleteAsync($"{Deks}/users-value");
+        _clock.Advance(TimeSpan.FromMinutes(1));
+
+        await AssertRejectedAsync("is deleted", () => writer.WriteAsync(Alice));
+    }
+
+    [Theory]
+    [InlineData("shop.Card", "shop.Card.number")]
+    [InlineData("other.Card", "/other.Card")]
+    [InlineData("shop.Note", null)]
+    public async Task An_Any_holds_no_secret_field_and_no_unknown_type(string packedType, string? refused)
+    {
+        const string schema = """
+            syntax = "proto3"; package shop; import "confluent/meta.proto"; import "google/protobuf/any.proto";
+            message Envelope { google.protobuf.Any content = 1; }
+            message Card { string number = 1 [(confluent.field_meta).tags = "PII"]; }
+            message Note { string text = 1; }
+            """;
+        await RegisterAsync("users", schema, CreateRule(), "PROTOBUF");
+        var rules = DataRules.Of(await _registry.GetVersionAsync("users-value"), RuleMode.Write)!;
+        var url = Encoding.ASCII.GetBytes($"/{packedType}");
+        byte[] any = [10, (byte)url.Length, .. url, 18, 3, 10, 1, 65];
+        byte[] envelope = [10, (byte)any.Length, .. any];
+
+        var error = Xunit.Record.Exception(() => rules.Run(envelope, [0]));
+
+        Assert.Equal(refused, error?.Message.Split(" is in a google.protobuf.Any")[0]);
+        Assert.Equal(refused, rules.FindPlaintext(envelope, [0]));
     }
 
     [Fact]
@@ -394,7 +434,9 @@ public sealed class FieldEncryptionTests(MilenaFixture milena) : IClassFixture<M
     public async Task A_producer_cannot_look_up_a_version_that_has_the_rule_and_not_yet_the_tag()
     {
         var untagged = PersonSchema.Replace(""","confluent:tags":["PII"]""", "", StringComparison.Ordinal);
-        await RegisterAsync("users", untagged, CreateRule());
+        var rules = new JsonObject { ["domainRules"] = new JsonArray(CreateRule()) };
+        await _server.PutAsync("/config/users-value", new JsonObject { ["defaultRuleSet"] = rules });
+        await _server.RegisterAsync("users-value", untagged);
         await RegisterAsync("users", PersonSchema, CreateRule());
 
         var serde = _registry.Avro<Person>(new() { AutoRegister = false, Schema = new(SchemaFormat.Avro, untagged) });
@@ -533,8 +575,6 @@ public sealed class FieldEncryptionTests(MilenaFixture milena) : IClassFixture<M
 
         var otherChange = tagged.Replace("OTHER", "town", StringComparison.Ordinal);
         Assert.Contains("\"id\"", await RegisterWithoutRulesAsync(otherChange, format), StringComparison.Ordinal);
-        // A version with rules of its own may give a field up.
-        await RegisterAsync("users", misspelled, CreateRule(), format);
     }
 
     /// <summary>PARTS stands for copies of the part, each with a name for OWNER and a tag for TAG.</summary>
