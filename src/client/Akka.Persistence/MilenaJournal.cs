@@ -89,6 +89,15 @@ public sealed class MilenaJournal(Config config) : AsyncWriteJournal
         };
         try
         {
+            if (message is DeleteMessagesTo deletion && !_store.Options.SoftDelete)
+            {
+                // Not through the base class, whose circuit breaker would count these failures and then refuse writes.
+                HideEventsAsync(deletion).PipeTo(
+                    deletion.PersistentActor,
+                    failure: error => new DeleteMessagesFailure(error, deletion.ToSequenceNr));
+                return true;
+            }
+
             return base.AroundReceive(receive, message);
         }
         finally
@@ -132,6 +141,17 @@ public sealed class MilenaJournal(Config config) : AsyncWriteJournal
 
         var actor = GetCallingActor(persistenceId);
         return _store.GetSession(actor).Writer.DeleteAsync(actor, toSequenceNr, cancellationToken);
+    }
+
+    /// <summary>Akka's success means that the events are gone for good, which a topic cannot do for one key.</summary>
+    private async Task<DeleteMessagesFailure> HideEventsAsync(DeleteMessagesTo deletion)
+    {
+        await DeleteMessagesToAsync(deletion.PersistenceId, deletion.ToSequenceNr, CancellationToken.None)
+            .ConfigureAwait(false);
+        var error = new NotSupportedException(
+            $"The events of '{deletion.PersistenceId}' are hidden from its recovery, but not erased: they stay "
+            + $"readable in the topic '{_store.Options.Topic}'. If hiding is enough, set soft-delete = on.");
+        return new DeleteMessagesFailure(error, deletion.ToSequenceNr);
     }
 
     /// <summary>Reads the mark for an actor that has not loaded its snapshot from this section.</summary>

@@ -33,8 +33,9 @@ public sealed class PersistenceOptions
     public TimeSpan RefreshInterval { get; set; } = TimeSpan.FromMilliseconds(250);
 
     /// <summary>
-    /// Whether Akka's serializers write and read the types that were not added here. Akka's default serializer creates
-    /// whatever type a record names (<c>akka-serialization</c>).
+    /// Whether Akka's serializers write and read the types that were not added here (<c>akka-serialization</c>).
+    /// While it is unset, they take only bound types. If it is true, Akka's default serializer creates any type that a
+    /// record names.
     /// </summary>
     public bool AkkaSerialization
     {
@@ -54,10 +55,14 @@ public sealed class PersistenceOptions
     /// </summary>
     public bool AcceptRemovedEvents { get; set; }
 
+    /// <summary>
+    /// Whether <c>DeleteMessages</c> may succeed although it only hides events, which stay in the topic. Otherwise it
+    /// hides them and reports a failure (<c>soft-delete</c>).
+    /// </summary>
+    public bool SoftDelete { get; set; }
+
     /// <summary>Whether the application has left <see cref="AkkaSerialization"/> unset.</summary>
     internal bool IsAkkaSerializationImplicit => _akkaSerialization is null;
-
-    internal bool HasAddedTypes => _byType.Count > 0;
 
     internal StoreWarnings Warnings { get; }
 

@@ -103,6 +103,9 @@ internal static class PersistenceSection
             case "accept-removed-events":
                 options.AcceptRemovedEvents = value.GetBoolean();
                 break;
+            case "soft-delete":
+                options.SoftDelete = value.GetBoolean();
+                break;
             case "json-types":
                 AddJsonTypes(value, options);
                 break;

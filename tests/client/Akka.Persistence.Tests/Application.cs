@@ -29,6 +29,7 @@ internal sealed class Application(IHost host, string topic) : IAsyncDisposable
     /// </summary>
     public const string Settings = """
         akka { loglevel = OFF, stdout-loglevel = OFF }
+        milena.persistence.soft-delete = on
         akka.persistence.journal.milena.recovery-event-timeout = 10m
         akka.persistence.journal.milena.circuit-breaker { max-failures = 10000, call-timeout = 10m }
         audit-journal { recovery-event-timeout = 10m, circuit-breaker.call-timeout = 10m }

@@ -4,6 +4,7 @@ using System.Runtime.Serialization;
 using System.Text;
 using System.Text.Json.Serialization;
 using Akka.Actor;
+using Akka.Persistence;
 using Akka.Persistence.Journal;
 using Milena.Client;
 using Milena.Model;
@@ -16,6 +17,8 @@ namespace Milena.Akka.Persistence.Tests;
 public sealed class FormatTests(MilenaFixture milena)
 {
     private interface IDoorEvent;
+
+    private interface IBound;
 
     private MilenaClient Client => milena.Broker.Client;
 
@@ -67,10 +70,11 @@ public sealed class FormatTests(MilenaFixture milena)
     [Fact]
     public async Task Events_round_trip_through_serdes_with_headers_and_through_Akka_serializers()
     {
-        await using var app =
-            await Application.StartAsync(Client, configure: options => options.Add(new UnitInHeader(), "length"));
+        var binding = $"akka.actor.serialization-bindings {{ \"{typeof(IBound).AssemblyQualifiedName}\" = json }}";
+        await using var app = await Application.StartAsync(
+            Client, configure: options => options.Add(new UnitInHeader(), "length"), hocon: binding);
         object[] events =
-            [new Length(3, "m"), new Opened("Ann"), "text", 5, new Greeted(app.System.ActorOf(Props.Empty))];
+            [new Length(3, "m"), new Noted(new LongNote("a")), "text", 5, new Greeted(app.System.ActorOf(Props.Empty))];
 
         await app.WriteAsync("a", events);
 
@@ -79,6 +83,33 @@ public sealed class FormatTests(MilenaFixture milena)
             "3 akka.sequence.nr=1 akka.type=length unit=m ",
             (await ReadAsync(app.Topic, "a"))[0],
             StringComparison.Ordinal);
+    }
+
+    [Theory]
+    [InlineData("plain")]
+    [InlineData("in a list")]
+    [InlineData("in another serializer")]
+    public async Task Akkas_default_serializer_creates_only_known_types_unless_all_writers_are_trusted(string form)
+    {
+        var opened = new Opened("Ann");
+        object payload = form switch
+        {
+            "plain" => opened,
+            "in a list" => new List<object> { opened },
+            _ => new AtLeastOnceDeliverySnapshot(1, [new(1, ActorPath.Parse("akka://test/user/a"), opened)]),
+        };
+        await using var trusting =
+            await Application.StartAsync(Client, configure: options => options.AkkaSerialization = true);
+        await trusting.WriteAsync("a", [payload]);
+        await using var unset = await Application.StartAsync(Client, trusting.Topic);
+        await using var adding =
+            await Application.StartAsync(Client, trusting.Topic, options => options.AddJson<Opened>());
+
+        var error = await Assert.ThrowsAsync<SerializationException>(() => unset.RecoverAsync("a"));
+
+        Assert.Contains("Opened was neither added", error.ToString(), StringComparison.Ordinal);
+        Assert.IsType<Rejected>(await (await unset.RecoverAsync("b")).PersistAtomicallyAsync([payload]));
+        Assert.IsType(payload.GetType(), Assert.Single((await adding.RecoverAsync("a")).Replayed));
     }
 
     [Fact]
@@ -170,7 +201,9 @@ public sealed class FormatTests(MilenaFixture milena)
         public List<long> Amounts { get; } = [];
     }
 
-    private sealed record Greeted(IActorRef Guest);
+    private sealed record Greeted(IActorRef Guest) : IBound;
+
+    private sealed record Noted(LongNote Note) : IBound;
 
     private sealed record Length(int Value, string Unit);
 

@@ -1,10 +1,7 @@
 using System.Runtime.Serialization;
 using System.Text.Json.Serialization;
-using Akka.Event;
-using Akka.Hosting;
 using Akka.Persistence;
 using Milena.Client;
-using Milena.Client.Akka;
 using Milena.Model;
 using Milena.Testing;
 
@@ -44,36 +41,15 @@ public sealed class WarningTests(MilenaFixture milena)
     }
 
     [Fact]
-    public async Task The_default_serializer_is_reported_in_an_application_with_added_types()
+    public async Task DeleteMessages_hides_events_and_says_that_it_has_not_erased_them()
     {
-        await using var app = await StartAsync(topic: null, configure: null);
-        await app.WriteAsync("a", new Renamed(1));
+        await using var app = await StartAsync(topic: null, options => options.SoftDelete = false);
+        var actor = await app.WriteAsync("a", new Booked(1), new Booked(2));
 
-        Assert.Contains("akka-serialization", await RecoverWithWarningAsync(app), StringComparison.Ordinal);
-        await using var trusting = await StartAsync(app.Topic, options => options.AkkaSerialization = true);
-        await RecoverHealthyAsync(trusting);
-    }
+        var failure = await actor.AskAsync<DeleteMessagesFailure>(persistent => persistent.DeleteMessages(1));
 
-    [Theory]
-    [InlineData("", 1)]
-    [InlineData("milena.persistence.akka-serialization = on", 0)]
-    public async Task Without_added_types_the_default_serializer_is_only_logged_once(string hocon, int warningCount)
-    {
-        const string Marker = "The recovery has ended.";
-        var topic = Application.NewTopic();
-        await using var app = await Application.StartAsync(
-            topic,
-            akka => akka.AddHocon($"{Application.LogsWarnings}\n{hocon}", HoconAddMode.Prepend)
-                .WithMilenaClient(Client)
-                .WithMilenaPersistence(topic));
-        await app.WriteAsync("a", new Renamed(1), new Renamed(2));
-        var warnings = app.RecordWarnings();
-
-        await RecoverHealthyAsync(app);
-
-        app.System.Log.Warning(Marker);
-        var logged = await warnings.WhenAsync(texts => texts.Contains(Marker));
-        Assert.Equal(warningCount, logged.Count(text => text.Contains("akka-serialization", StringComparison.Ordinal)));
+        Assert.Contains("not erased", failure.Cause.Message, StringComparison.Ordinal);
+        Assert.Equal([new Booked(2)], (await app.RecoverAsync("a")).Replayed);
     }
 
     private static async Task<string> RecoverWithWarningAsync(Application app)

@@ -11,8 +11,8 @@ namespace Milena.Akka.Persistence.Storage;
 /// </remarks>
 internal sealed class Payloads(ExtendedActorSystem system, PersistenceOptions options)
 {
-    /// <summary>The id of Akka's serializer for Newtonsoft.Json.</summary>
-    private const int DefaultSerializerId = 1;
+    /// <summary>Null if the application has turned Akka's serialization on or off.</summary>
+    private readonly KnownTypes? _knownTypes = options.IsAkkaSerializationImplicit ? new(system, options) : null;
 
     /// <summary>Lets the serde fetch what <see cref="Write"/> needs, such as a schema from a registry.</summary>
     public ValueTask PrepareAsync(object payload, string topic, CancellationToken cancellation) =>
@@ -31,16 +31,8 @@ internal sealed class Payloads(ExtendedActorSystem system, PersistenceOptions op
                 $"The type {payload.GetType()} was not added to the options, and Akka's serialization is off.");
         }
 
-        var serializer = system.Serialization.FindSerializerFor(payload);
-        var manifest = Serialization.ManifestFor(serializer, payload) ?? "";
         // With the transport, actor references get this system's address.
-        var bytes = Serialization.WithTransport(system, () => serializer.ToBinary(payload));
-        return new KeyRecord<byte[]>(
-            bytes,
-            [
-                Headers.Of(Headers.SerializerId, serializer.Identifier),
-                Headers.Of(Headers.SerializerManifest, manifest),
-            ]);
+        return Serialization.WithTransport(system, () => CallAkka(serialization => Serialize(serialization, payload)));
     }
 
     /// <exception cref="SerializationException">The record cannot be read. The message says where it is.</exception>
@@ -82,12 +74,22 @@ internal sealed class Payloads(ExtendedActorSystem system, PersistenceOptions op
             throw new SerializationException("It needs Akka's serialization, which is off.");
         }
 
-        if (serializerId == DefaultSerializerId && options.IsAkkaSerializationImplicit)
-        {
-            options.Warnings.ReportDefaultSerializer(record.Topic, options.HasAddedTypes);
-        }
-
-        return system.Serialization.Deserialize(
-            bytes, checked((int)serializerId), record.Headers.GetText(Headers.SerializerManifest) ?? "");
+        var manifest = record.Headers.GetText(Headers.SerializerManifest) ?? "";
+        return CallAkka(serialization => serialization.Deserialize(bytes, checked((int)serializerId), manifest));
     }
+
+    private static KeyRecord<byte[]> Serialize(Serialization serialization, object payload)
+    {
+        var serializer = serialization.FindSerializerFor(payload);
+        var manifest = Serialization.ManifestFor(serializer, payload) ?? "";
+        return new KeyRecord<byte[]>(
+            serializer.ToBinary(payload),
+            [
+                Headers.Of(Headers.SerializerId, serializer.Identifier),
+                Headers.Of(Headers.SerializerManifest, manifest),
+            ]);
+    }
+
+    private T CallAkka<T>(Func<Serialization, T> call) =>
+        _knownTypes is null ? call(system.Serialization) : _knownTypes.Restrict(call);
 }

@@ -76,26 +76,6 @@ internal sealed class StoreWarnings(ILoggingAdapter log)
         type,
         path ?? "$");
 
-    /// <remarks>
-    /// Without added types, Akka's serializers are the application's only format. That is the default setup, so it does
-    /// not degrade the health checks.
-    /// </remarks>
-    public void ReportDefaultSerializer(string topic, bool hasAddedTypes)
-    {
-        const string Format =
-            "Akka's default serializer reads a record of '{0}', and creates any type that a record names. Add all "
-            + "types to the options and turn akka-serialization off, or turn it on if you trust all writers of the "
-            + "topic.";
-        if (hasAddedTypes)
-        {
-            ReportRisk(times: 1, Format, topic);
-        }
-        else
-        {
-            WarnAtMost(times: 1, Format, topic);
-        }
-    }
-
     private void ReportRisk(int times, string format, params object[] arguments)
     {
         _risks.GetOrAdd(
