@@ -334,7 +334,7 @@ public sealed class DeliveryTests(SchedulerNode node) : IClassFixture<SchedulerN
         async Task<MilenaClient> RestartAsync(params string[] more)
         {
             await cluster.StopAsync(1);
-            var restarted = await cluster.StartAsync(1, join: "", more: [.. SchedulerNode.Settings, .. more]);
+            var restarted = await cluster.StartAsync(1, more: [.. SchedulerNode.Settings, .. more]);
             return restarted.CreateClient();
         }
     }
