@@ -24,6 +24,12 @@ internal readonly record struct ProducedBatch(
     /// True for a copy of an indexed log. It is taken whole, even with keys that an older release has misplaced.
     /// </summary>
     public bool SkipsKeyCheck { get; init; }
+
+    /// <summary>Whether the batch says that it comes from another log, by a restore or a failback.</summary>
+    public bool IsCopy(in RecordBatchHeader header) =>
+        KeepsOffsets
+        || FailbackReplay.HasReplayProducer(header)
+        || Request.TransactionalId?.StartsWith(FailbackReplay.TransactionalIdPrefix, StringComparison.Ordinal) == true;
 }
 
 /// <summary>The progress of one partition's append, from the request to the response.</summary>
@@ -57,7 +63,7 @@ internal sealed class BatchAppender(
     private const short ZstdVersion = 7;
 
     private readonly WaitingBatches _waiting = new(broker);
-    private readonly SchemaRequirements _requirements = new(broker);
+    private readonly SchemaRequirements _requirements = new(broker, schemas);
     private readonly ScheduleTopics _schedules = new();
 
     /// <summary>
@@ -235,6 +241,16 @@ internal sealed class BatchAppender(
         }
 
         var rules = CreateBatchRules(leader, settings, header, batch, out var schemaCheck);
+        byte[]? owner = null;
+        if (rules.RecordCheck is ScheduleCheck)
+        {
+            (error, message) = ScheduleOwners.FindOwner(batch, header, leader.TopicPartition.Topic, out owner);
+            if (error != ErrorCode.None)
+            {
+                return RejectBatch(append, error, message);
+            }
+        }
+
         var validation = BatchValidator.Validate(bytes.Span, rules);
         if (!validation.IsValid)
         {
@@ -246,9 +262,16 @@ internal sealed class BatchAppender(
             return RejectInvalidBatch(append, validation);
         }
 
-        var completion = new AppendCompletion(validation.Replacement ?? context.HoldBytes());
+        var replacement = validation.Replacement;
+        if (owner is not null)
+        {
+            replacement = ScheduleOwners.WriteOwner((replacement?.Memory ?? bytes).Span, owner, rules);
+            validation.Replacement?.Dispose();
+        }
+
+        var completion = new AppendCompletion(replacement ?? context.HoldBytes());
         append.Outcome = completion.Task;
-        var storedBytes = validation.Replacement?.Memory ?? bytes;
+        var storedBytes = replacement?.Memory ?? bytes;
         // Several clients default to acks=1. What only the leader has is lost when it is replaced, so they wait too.
         var acks = request.Acks == 0 ? request.Acks : (short)-1;
         var timeoutMs = request.Acks == 1 ? ReplicaActor.Append.ExtendTimeout(request.TimeoutMs) : request.TimeoutMs;
@@ -274,8 +297,7 @@ internal sealed class BatchAppender(
         var nowMs = broker.Time.GetUtcNow().ToUnixTimeMilliseconds();
         var rules = settings.Rules(nowMs) with { KeepsOffsets = batch.KeepsOffsets };
         var scheduleTarget = _schedules.TargetsIn(broker.Image).GetValueOrDefault(leader.TopicPartition.Topic);
-        var requirement = _requirements.FindForTopic(scheduleTarget ?? leader.TopicPartition.Topic);
-        schemaCheck = requirement is null ? null : new SchemaCheck(requirement, schemas);
+        schemaCheck = _requirements.CreateCheck(scheduleTarget ?? leader.TopicPartition.Topic, batch.IsCopy(header));
 
         IRecordCheck? recordCheck = schemaCheck;
         if (scheduleTarget is not null)
