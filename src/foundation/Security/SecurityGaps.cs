@@ -4,9 +4,6 @@ namespace Milena.Security;
 /// <remarks>It is part of a node's report, so members may be added but must never be renamed.</remarks>
 public sealed record SecurityGaps
 {
-    /// <summary>The setting with which a node refuses what earlier versions have accepted.</summary>
-    public const string StrictSetting = "milena.security.strict";
-
     /// <summary>Whether a secured broker still takes nodes that do not log in, as during an upgrade.</summary>
     public bool HasOpenClusterPorts { get; init; }
 

@@ -130,9 +130,6 @@ public sealed record NodeConfiguration
     /// <summary>Whether nodes use mutual TLS with each other, whatever their listeners have.</summary>
     public bool ClusterTls { get; }
 
-    /// <summary>Whether any listener needs a login, or an authorizer is set.</summary>
-    public bool IsSecured => NodeAuthorizer.IsEnabled(Kafka) || Listeners.Any(RequiresLogin);
-
     /// <summary>Whether the Akka and quorum ports have a <see cref="ClusterLogin"/>.</summary>
     internal bool HasClusterLogin => ClusterTls || IsSecured || NodeListener.FindProtectedController(Kafka) is not null;
 
@@ -165,9 +162,6 @@ public sealed record NodeConfiguration
     /// <summary>Whether a listener needs a login, or an authorizer is set. All other ports then need a login.</summary>
     public bool IsSecured =>
         NodeAuthorizer.IsEnabled(Kafka) || Listeners.Any(listener => ListenerLogins.RequiresLogin(listener, Kafka));
-
-    /// <summary>Always true.</summary>
-    public bool IsStrict { get; } = true;
 
     /// <summary>Whether the metrics port shows only the status codes of probes to a client without a login.</summary>
     internal bool MetricsNeedLogin => IsSecured || Http.Authentication.Count > 0;
@@ -306,13 +300,6 @@ public sealed record NodeConfiguration
         }
 
         return WithNodeId(nodeId) with { Part = NodePart.Child, Heap = null, Addresses = addresses };
-    }
-
-    private bool RequiresLogin(Listener listener)
-    {
-        const string ClientAuth = "ssl.client.auth";
-        var clientAuth = Kafka.FindSet(ListenerSettings.NameOf(listener.Name, ClientAuth)) ?? Kafka.FindSet(ClientAuth);
-        return listener.HasSasl || (listener.HasTls && clientAuth == "required");
     }
 
     /// <summary>

@@ -85,7 +85,6 @@ internal sealed class LoginMechanisms(
     /// </summary>
     public Func<string, bool> IsUserOfBrokers { get; init; } = _ => false;
 
-
     /// <summary>The names for which <see cref="IsLocalUser"/> holds on a broker.</summary>
     public IEnumerable<string> LocalUsers => ConfiguredUsers.Union(metadata.Current.Access.Users.Keys);
 

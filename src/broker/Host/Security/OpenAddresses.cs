@@ -25,8 +25,6 @@ internal sealed class OpenAddresses(NodeConfiguration configuration, ILogger log
         CheckServicePorts();
     }
 
-    }
-
     private void CheckClusterAddresses()
     {
         if (configuration is { Remote: null, IsClusterLoginOptional: true })

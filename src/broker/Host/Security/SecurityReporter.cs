@@ -14,8 +14,6 @@ internal sealed class SecurityReporter(
 {
     private readonly ScheduleTopics _schedules = new();
 
-    // This resolves host names, which a report must not wait for.
-
     private string[] SuperUsers =>
         AccessPolicy.SuperUsersIn(configuration.Kafka.GetString(AccessPolicy.SuperUsersSetting));
 

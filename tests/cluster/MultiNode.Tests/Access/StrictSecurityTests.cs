@@ -13,7 +13,6 @@ namespace Milena.MultiNode.Tests.Access;
 /// <summary>The rules that close the ways around logins and ACLs, and the default logins of a secured node.</summary>
 public sealed class StrictSecurityTests : IDisposable
 {
-    private const string Strict = "milena.security.strict=true";
     private const string Logins = "milena.http.authentication=basic";
     private const string Authorizer = "authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer";
 
@@ -127,9 +126,6 @@ public sealed class StrictSecurityTests : IDisposable
         Assert.Equal(
             ["ANONYMOUS", "node", "root"], CreateLogins(Load(settings)).LocalUsers.Order(StringComparer.Ordinal));
         Assert.Empty(FindGaps([.. settings, "sasl.oauthbearer.jwks.endpoint.url=file:///keys"]).ExternalSuperUsers);
-    }
-
-    [Fact]
     }
 
     [Theory]
