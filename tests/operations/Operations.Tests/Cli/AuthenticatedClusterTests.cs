@@ -64,12 +64,14 @@ public sealed class AuthenticatedClusterTests(ClosedCluster cluster) : IClassFix
     }
 
     [Fact]
-    public async Task ACLs_for_a_service_are_also_enforced_by_remote_brokers()
+    public async Task ACLs_for_a_user_of_a_service_are_also_enforced_by_remote_brokers()
     {
         using var http = new HttpClient();
-        await RunAsSuperUserAsync("acl", "allow", "Service:rest-proxy", "produce", "--topic", "shared");
+        http.DefaultRequestHeaders.Authorization = new("Basic", Convert.ToBase64String("poster:secret"u8));
+        await RunAsSuperUserAsync(["user", "set", "poster"], typed: "secret");
+        await RunAsSuperUserAsync("acl", "allow", "poster", "produce", "--topic", "shared");
         Assert.Equal(2, await ProduceAndCountAcceptedAsync());
-        await RunAsSuperUserAsync("acl", "deny", "Service:rest-proxy", "write", "--topic", "shared");
+        await RunAsSuperUserAsync("acl", "deny", "poster", "write", "--topic", "shared");
         Assert.Equal(0, await ProduceAndCountAcceptedAsync());
         await RunAsSuperUserAsync("acl", "delete", "--yes", "--topic", "shared", "--only", "deny");
         Assert.Equal(2, await ProduceAndCountAcceptedAsync());
