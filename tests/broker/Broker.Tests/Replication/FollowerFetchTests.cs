@@ -68,7 +68,7 @@ public sealed class FollowerFetchTests
             node, 2, node.Metadata.Current.Brokers[2].Epoch, fetchOffset: 2, leaderEpoch: 1, lastEpoch: 1);
         await FetchPartitionAsync(
             node, 3, node.Metadata.Current.Brokers[3].Epoch, fetchOffset: 2, leaderEpoch: 1, lastEpoch: 1);
-        await node.BarrierAsync(Orders);
+        await cluster.WhenAsync("the leader has flushed and committed", () => node.Find(Orders)!.HighWatermark > 1);
         Assert.Equal(2, node.Find(Orders)!.HighWatermark);
     }
 
