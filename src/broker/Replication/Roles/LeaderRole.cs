@@ -95,9 +95,11 @@ internal sealed class LeaderRole(
         {
             host.Proposals.Withdraw(replica.Id);
             replica.PublishFollowers(leader.Followers);
-            replica.Waiters.Wake();
         }
 
+        // Also if the controller's response has brought this state first: fetch sessions read the ISR from the
+        // metadata, and would go on skipping the partition for a follower that has left it.
+        replica.Waiters.Wake();
         UpdateLocalProgress(leader);
     }
 
