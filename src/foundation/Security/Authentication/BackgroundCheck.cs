@@ -8,7 +8,8 @@ internal sealed class BackgroundCheck(Func<Task<bool>> checkAsync, TimeSpan inte
     private Task<bool>? _running;
     private bool _isValid = true;
 
-    /// <summary>Returns the last result, and starts a check if one is due. A check that threw throws here.</summary>
+    /// <summary>Returns the last result, and starts a check if one is due.</summary>
+    /// <remarks>A check that threw has failed. Its exception reaches the next caller.</remarks>
     public bool Poll()
     {
         lock (_gate)
@@ -16,7 +17,8 @@ internal sealed class BackgroundCheck(Func<Task<bool>> checkAsync, TimeSpan inte
             if (_running is { IsCompleted: true } finished)
             {
                 _running = null;
-                _isValid = finished.GetAwaiter().GetResult();
+                _isValid = finished is { IsCompletedSuccessfully: true, Result: true };
+                finished.GetAwaiter().GetResult();
             }
 
             if (_isValid && _running is null && time.GetElapsedTime(_checkedAt) >= interval)
