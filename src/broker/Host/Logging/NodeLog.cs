@@ -62,6 +62,11 @@ internal static partial class NodeLog
     public static partial void ClusterLoginFailed(ILogger log, string peer, string reason);
 
     [LoggerMessage(
+        Level = LogLevel.Information,
+        Message = "The connection with {Peer} is closed, because its password or certificate is no longer valid")]
+    public static partial void ClusterSessionEnded(ILogger log, string peer);
+
+    [LoggerMessage(
         Level = LogLevel.Warning,
         Message = "Clients will refuse the listener {Listener}: its certificate ({Subject}) has expired on {End:yyyy-MM-dd HH:mm} UTC")]
     public static partial void CertificateExpired(ILogger log, string listener, string subject, DateTime end);

@@ -4,7 +4,9 @@ using System.Security.Cryptography;
 using System.Security.Cryptography.X509Certificates;
 using Microsoft.Extensions.Logging;
 using Milena.Host.Configuration;
+using Milena.Network;
 using Milena.Platform;
+using Milena.Security.Authentication;
 
 namespace Milena.Host;
 
@@ -16,12 +18,13 @@ namespace Milena.Host;
 /// <param name="tls">Null for connections in clear text.</param>
 /// <param name="passwords">Null if the certificates are the proof.</param>
 internal sealed class ClusterLogin(
-    NodeConfiguration configuration, ClusterTls? tls, ClusterPasswords? passwords, ILogger log)
+    NodeConfiguration configuration, ClusterTls? tls, ClusterPasswords? passwords, TimeProvider time, ILogger log)
 {
     private const string OpenPeerAdvice = $"If that is a node with open ports, such as one of 0.5.0, set "
         + $"{NodeKeys.ClusterLogin}=optional here until all nodes log in";
 
     private readonly NodeGreeting _greeting = new(HasTls: tls is not null, HasPassword: passwords is not null);
+    private readonly NodeSessions _sessions = new(time, log);
 
     public ClusterTls? Tls => tls;
 
@@ -55,7 +58,7 @@ internal sealed class ClusterLogin(
         catch (FormatException e)
         {
             // A sole node needs no credentials. With a password that no peer knows, its ports stay closed.
-            return new ClusterLogin(configuration, tls: null, ClusterPasswords.CreateRandom(time), log)
+            return new ClusterLogin(configuration, tls: null, ClusterPasswords.CreateRandom(time), time, log)
             {
                 ClosedReason = $"this node is secured, and has no credentials for other nodes. {e.Message}",
             };
@@ -127,12 +130,9 @@ internal sealed class ClusterLogin(
         }
 
         Stream stream = tls is null ? plain : await tls.AcceptAsync(plain, peer, port, cancellation);
-        if (passwords is not null)
-        {
-            var channel = NameChannel((stream as SslStream)?.LocalCertificate);
-            await AwaitPasswordAsync(passwords.VerifyAsync(stream, channel, cancellation), stream, peer);
-        }
-
+        var channel = NameChannel((stream as SslStream)?.LocalCertificate);
+        var credential = await ProveAsync(passwords?.VerifyAsync(stream, channel, cancellation), stream, peer);
+        _sessions.Watch(plain.Socket, peer, credential);
         return stream;
     }
 
@@ -143,14 +143,14 @@ internal sealed class ClusterLogin(
         if (configuration.ClusterTls)
         {
             var mutual = ClusterTls.CreateMutual(configuration, listener, time, log);
-            return new ClusterLogin(configuration, mutual, passwords: null, log);
+            return new ClusterLogin(configuration, mutual, passwords: null, time, log);
         }
 
         listener = NodeListener.FindProtectedController(configuration.Kafka) ?? listener;
         if (ClusterPasswords.Find(configuration, listener, time) is { } found)
         {
             var encryption = listener.HasTls ? ClusterTls.CreateOneWay(listener, time, log) : null;
-            return new ClusterLogin(configuration, encryption, found, log);
+            return new ClusterLogin(configuration, encryption, found, time, log);
         }
 
         var remedy = "Add this line on all nodes, with one password of your own: "
@@ -164,7 +164,7 @@ internal sealed class ClusterLogin(
         try
         {
             var mutual = ClusterTls.CreateMutual(configuration, listener, time, log);
-            return new ClusterLogin(configuration, mutual, passwords: null, log);
+            return new ClusterLogin(configuration, mutual, passwords: null, time, log);
         }
         catch (FormatException e)
         {
@@ -177,20 +177,18 @@ internal sealed class ClusterLogin(
     private static string NameChannel(X509Certificate? ofServer) =>
         ofServer?.GetCertHashString(HashAlgorithmName.SHA256) ?? "";
 
-    private async Task<Stream> LogInAsync(Stream plain, string host, ClusterPort port, CancellationToken cancellation)
+    private async Task<Stream> LogInAsync(
+        NetworkStream plain, string host, ClusterPort port, CancellationToken cancellation)
     {
         if (!configuration.ClusterTls)
         {
             await SendGreetingAsync(plain, host, cancellation);
         }
 
-        var stream = tls is null ? plain : await tls.ConnectAsync(plain, host, port, cancellation);
-        if (passwords is not null)
-        {
-            var channel = NameChannel((stream as SslStream)?.RemoteCertificate);
-            await AwaitPasswordAsync(passwords.LogInAsync(stream, channel, cancellation), stream, host);
-        }
-
+        Stream stream = tls is null ? plain : await tls.ConnectAsync(plain, host, port, cancellation);
+        var channel = NameChannel((stream as SslStream)?.RemoteCertificate);
+        var credential = await ProveAsync(passwords?.LogInAsync(stream, channel, cancellation), stream, host);
+        _sessions.Watch(plain.Socket, host, credential);
         return stream;
     }
 
@@ -231,12 +229,19 @@ internal sealed class ClusterLogin(
         }
     }
 
+    /// <param name="passwordExchange">Null if the peer's certificate is the proof.</param>
     /// <param name="stream">Disposed if the exchange fails.</param>
-    private async Task AwaitPasswordAsync(Task exchange, Stream stream, string peer)
+    private async Task<SessionCredential> ProveAsync(
+        Task<SessionCredential>? passwordExchange, Stream stream, string peer)
     {
+        if (passwordExchange is null)
+        {
+            return CertificateCredential.Of((X509Certificate2)((SslStream)stream).RemoteCertificate!);
+        }
+
         try
         {
-            await exchange;
+            return await passwordExchange;
         }
         catch (Exception e)
         {

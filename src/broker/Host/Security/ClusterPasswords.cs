@@ -56,12 +56,15 @@ internal sealed class ClusterPasswords(BrokerPasswords own, IReadOnlyDictionary<
     /// The hash of the server's certificate; empty without TLS. It precedes the user's name, which SCRAM signs, so a
     /// holder of another trusted certificate cannot relay the login.
     /// </param>
+    /// <returns>The password that both sides know.</returns>
     /// <exception cref="IOException">The peer rejects the passwords, or cannot prove that it knows one.</exception>
-    public async Task LogInAsync(Stream stream, string channel, CancellationToken cancellation)
+    public async Task<SessionCredential> LogInAsync(Stream stream, string channel, CancellationToken cancellation)
     {
         var login = own.Current;
-        var passwords = login.Accepted.ToList();
-        foreach (var (index, password) in passwords.Index())
+        LoginRefusedException? refusal = null;
+
+        // The peer may be at another step of a change of the password, so each is tried.
+        foreach (var password in login.Accepted)
         {
             var options =
                 new SaslOptions { Mechanism = Hash.MechanismName(), User = channel + login.User, Password = password };
@@ -69,35 +72,35 @@ internal sealed class ClusterPasswords(BrokerPasswords own, IReadOnlyDictionary<
             {
                 await SaslClient.LogInAsync(
                     options, (_, request) => SendAsync(stream, request, cancellation), cancellation);
-                return;
+                return WatchPassword(password);
             }
-            catch (LoginRefusedException e) when (index == passwords.Count - 1)
+            catch (LoginRefusedException e)
             {
-                throw new IOException(
-                    $"it does not take the user '{login.User}' with this node's password for a node. "
-                        + $"Give all nodes the same user and password in {NodeListener.OwnLoginSetting}",
-                    e);
-            }
-            catch (LoginRefusedException)
-            {
-                // The peer may be at another step of a change of the password, so the next one is tried.
+                refusal = e;
             }
         }
+
+        throw new IOException(
+            $"it does not take the user '{login.User}' with this node's password for a node. "
+                + $"Give all nodes the same user and password in {NodeListener.OwnLoginSetting}",
+            refusal);
     }
 
     /// <param name="channel">As in <see cref="LogInAsync"/>.</param>
+    /// <returns>The password that both sides know.</returns>
     /// <exception cref="IOException">The peer does not know a node's password.</exception>
-    public async Task VerifyAsync(Stream stream, string channel, CancellationToken cancellation)
+    public async Task<SessionCredential> VerifyAsync(Stream stream, string channel, CancellationToken cancellation)
     {
         const string Rejection = "it does not know the user and password of a node";
-        var mechanism = new ScramMechanism(new ScramUsers(Hash, new ChannelCredentials(this, channel)));
+        var credentials = new ChannelCredentials(this, channel);
+        var mechanism = new ScramMechanism(new ScramUsers(Hash, credentials));
         for (var attempt = 0; attempt < MaxAttempts; attempt++)
         {
             try
             {
                 if (await RunExchangeAsync(mechanism.Begin(origin: default), stream, cancellation))
                 {
-                    return;
+                    return WatchPassword(credentials.LastPassword!);
                 }
             }
             catch (EndOfStreamException e) when (attempt > 0)
@@ -165,11 +168,13 @@ internal sealed class ClusterPasswords(BrokerPasswords own, IReadOnlyDictionary<
         await stream.WriteAsync(frame, cancellation);
     }
 
-    private ScramCredential? FindCredential(string user)
+    private SessionCredential WatchPassword(string password) =>
+        new(() => own.Current.Accepted.Contains(password) || others.Values.Contains(password));
+
+    private string? FindPassword(string user)
     {
         var login = own.Current;
-        var password = user == login.User ? login.Password : others.GetValueOrDefault(user);
-        return password is null ? null : DeriveCredential(password);
+        return user == login.User ? login.Password : others.GetValueOrDefault(user);
     }
 
     private ScramCredential DeriveOwnCredential() => DeriveCredential(own.Current.Password);
@@ -182,8 +187,14 @@ internal sealed class ClusterPasswords(BrokerPasswords own, IReadOnlyDictionary<
     {
         public ScramCredential? First => passwords.DeriveOwnCredential();
 
-        public ScramCredential? Find(string user) => user.StartsWith(channel, StringComparison.Ordinal)
-            ? passwords.FindCredential(user[channel.Length..])
-            : null;
+        /// <summary>The password of the user that was asked for last.</summary>
+        public string? LastPassword { get; private set; }
+
+        public ScramCredential? Find(string user)
+        {
+            var isOfChannel = user.StartsWith(channel, StringComparison.Ordinal);
+            LastPassword = isOfChannel ? passwords.FindPassword(user[channel.Length..]) : null;
+            return LastPassword is null ? null : passwords.DeriveCredential(LastPassword);
+        }
     }
 }

@@ -16,12 +16,15 @@ internal sealed class ClusterTls
 {
     private readonly TlsOptions _quorumOptions;
     private readonly TlsOptions _akkaOptions;
+    private readonly TimeProvider _time;
     private readonly ILogger _log;
 
-    private ClusterTls(CertificateStores stores, NodeCertificateRule? rule, bool isExplicit, ILogger log)
+    private ClusterTls(
+        CertificateStores stores, NodeCertificateRule? rule, bool isExplicit, TimeProvider time, ILogger log)
     {
         Stores = stores;
         Rule = rule;
+        _time = time;
         _log = log;
 
         // A listener's certificate is for its advertised address, which need not be that of the ports between nodes.
@@ -66,13 +69,13 @@ internal sealed class ClusterTls
             throw new FormatException($"{defect}.");
         }
 
-        return new ClusterTls(server.Stores, rule, isExplicit: configuration.ClusterTls, log);
+        return new ClusterTls(server.Stores, rule, isExplicit: configuration.ClusterTls, time, log);
     }
 
     /// <summary>Creates the TLS of nodes that go on to show a password.</summary>
     /// <exception cref="FormatException">The certificates are missing, or cannot be used.</exception>
     public static ClusterTls CreateOneWay(NodeListener listener, TimeProvider time, ILogger log) =>
-        new(LoadCertificates(listener, time, log).Stores, rule: null, isExplicit: false, log);
+        new(LoadCertificates(listener, time, log).Stores, rule: null, isExplicit: false, time, log);
 
     /// <param name="peer">The peer's name in the log.</param>
     /// <exception cref="IOException">The handshake has failed.</exception>
@@ -149,6 +152,11 @@ internal sealed class ClusterTls
             var presented = certificate as X509Certificate2;
             rejection = findRejection(certificates, presented, chain, errors)
                 ?? Rule?.FindRejection(presented!, certificates.Identity!.TargetCertificate);
+            if (rejection is null && Rule is not null)
+            {
+                CertificateCredential.Register(presented!, chain!, () => Stores.Current, certificates, _time);
+            }
+
             return rejection is null;
         });
         try

@@ -7,8 +7,8 @@ using Milena.Wire;
 namespace Milena.Network;
 
 /// <summary>
-/// A client's certificate after its handshake. It is validated again whenever the listener's certificates change, so
-/// that a revocation or a dropped CA ends the session.
+/// A peer's certificate after its handshake. It is validated again whenever the trusted certificates change, so that a
+/// revocation or a dropped CA ends the session.
 /// </summary>
 public sealed class CertificateCredential
 {
@@ -18,7 +18,7 @@ public sealed class CertificateCredential
     private static readonly ConditionalWeakTable<X509Certificate2, SessionCredential> Accepted = [];
 
     private readonly Lock _gate = new();
-    private readonly ServerTls _tls;
+    private readonly Func<LoadedCertificates> _readStores;
 
     // Encoded, because the connection disposes the certificates of its handshake.
     private readonly byte[] _certificate;
@@ -27,15 +27,16 @@ public sealed class CertificateCredential
     private bool _isValid = true;
 
     private CertificateCredential(
-        X509Certificate2 certificate, X509Chain chain, ServerTls tls, LoadedCertificates validatedWith)
+        X509Certificate2 certificate, X509Chain chain, Func<LoadedCertificates> readStores,
+        LoadedCertificates validatedWith)
     {
         _certificate = certificate.RawData;
         _issuers = [.. chain.ChainElements.Skip(1).Select(element => element.Certificate.RawData)];
-        _tls = tls;
+        _readStores = readStores;
         _validatedWith = validatedWith;
     }
 
-    /// <param name="certificate">From a handshake with <see cref="ServerTls.OptionsFor"/>; null for none.</param>
+    /// <param name="certificate">One that a handshake has registered; null for none.</param>
     public static SessionCredential Of(X509Certificate2? certificate)
     {
         if (certificate is null)
@@ -49,10 +50,15 @@ public sealed class CertificateCredential
     }
 
     /// <summary>Registers a certificate that a handshake has accepted.</summary>
-    internal static void Register(
-        X509Certificate2 certificate, X509Chain chain, ServerTls tls, LoadedCertificates stores, TimeProvider time)
+    /// <param name="validatedWith">What <paramref name="readStores"/> returned for the handshake.</param>
+    public static void Register(
+        X509Certificate2 certificate,
+        X509Chain chain,
+        Func<LoadedCertificates> readStores,
+        LoadedCertificates validatedWith,
+        TimeProvider time)
     {
-        var trust = new CertificateCredential(certificate, chain, tls, stores);
+        var trust = new CertificateCredential(certificate, chain, readStores, validatedWith);
         var expiry = SessionCredential.Until(certificate.NotAfter.ToUniversalTime(), time);
         Accepted.AddOrUpdate(certificate, expiry.And(new SessionCredential(trust.IsTrusted)));
     }
@@ -69,7 +75,7 @@ public sealed class CertificateCredential
 
     private bool IsTrusted()
     {
-        var certificates = _tls.Certificates;
+        var certificates = _readStores();
         lock (_gate)
         {
             if (!ReferenceEquals(certificates, _validatedWith))

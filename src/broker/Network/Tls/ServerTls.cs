@@ -117,7 +117,7 @@ public sealed class ServerTls
             var problem = certificates.FindPeerProblem(presented, chain, errors, host: null);
             if (problem is null)
             {
-                CertificateCredential.Register(presented!, chain!, this, certificates, _time);
+                CertificateCredential.Register(presented!, chain!, () => Certificates, certificates, _time);
             }
             else if (takesOwn && presented is not null && IsOwnCertificate(presented, certificates))
             {

@@ -133,6 +133,51 @@ public sealed class ClusterLoginTests : IDisposable
         await Assert.ThrowsAsync<IOException>(() => accepting);
     }
 
+    [Theory]
+    [InlineData(true)]
+    [InlineData(false)]
+    public async Task Either_side_closes_a_connection_when_it_no_longer_trusts_the_certificate(bool isServer)
+    {
+        using var otherAuthority = new TestCertificates("Another CA");
+        var trusted = _certificates.Write("nodes.pem", await File.ReadAllTextAsync(_certificates.Authority));
+        var changing = CreateLogin([.. ListenerWith("SSL"), Authorizer, $"ssl.truststore.location={trusted}"]);
+        var unchanged = CreateLogin([.. ListenerWith("SSL"), Authorizer]);
+
+        await AssertClosedAsync(
+            isServer ? unchanged : changing,
+            isServer ? changing : unchanged,
+            () => File.Copy(otherAuthority.Authority, trusted, overwrite: true));
+    }
+
+    [Theory]
+    [InlineData(true)]
+    [InlineData(false)]
+    public async Task Either_side_closes_a_connection_when_it_drops_the_password(bool isServer)
+    {
+        const string Login = "listener.name.cluster.sasl.jaas.config=M required username=node reload=true password=";
+        var file = _certificates.Write("node.properties", $"{Login}old;");
+        var changing = CreateLogin([Authorizer], "--config", file);
+        var unchanged = CreateLogin([Authorizer, $"{Login}old;"]);
+
+        await AssertClosedAsync(
+            isServer ? unchanged : changing,
+            isServer ? changing : unchanged,
+            () => File.WriteAllText(file, $"{Login}new;"));
+    }
+
+    private static async Task AssertClosedAsync(ClusterLogin client, ClusterLogin server, Action endCredential)
+    {
+        var (outgoing, incoming) = await ConnectSocketsAsync();
+        var accepting = server.AcceptAsync(incoming, "peer", ClusterPort.Quorum, Wait.Token());
+        await using var ofClient = await client.ConnectAsync(outgoing, "127.0.0.1", ClusterPort.Quorum, Wait.Token());
+        await using var ofServer = await accepting;
+
+        endCredential();
+
+        await Assert.ThrowsAnyAsync<IOException>(() => ofClient.ReadExactlyAsync(new byte[1], Wait.Token()).AsTask());
+        await Assert.ThrowsAnyAsync<IOException>(() => ofServer.ReadExactlyAsync(new byte[1], Wait.Token()).AsTask());
+    }
+
     private async Task AssertLoginAsync(ClusterLogin client, ClusterLogin server, string? error)
     {
         var (outgoing, incoming) = await ConnectSocketsAsync();
@@ -172,9 +217,9 @@ public sealed class ClusterLoginTests : IDisposable
         $"ssl.truststore.location={_certificates.Authority}",
     ];
 
-    private ClusterLogin CreateLogin(string[] settings)
+    private ClusterLogin CreateLogin(string[] settings, params string[] options)
     {
-        string[] arguments = ["start", .. settings.SelectMany(setting => new[] { "--set", setting })];
+        string[] arguments = ["start", .. options, .. settings.SelectMany(setting => new[] { "--set", setting })];
         var configuration = NodeConfiguration.Load(CommandLine.Parse([], arguments), []);
         return ClusterLogin.Of(configuration, TimeProvider.System, _logs)!;
     }

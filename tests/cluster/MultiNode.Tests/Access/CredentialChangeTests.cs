@@ -3,6 +3,7 @@ using System.Net.Security;
 using System.Net.Sockets;
 using System.Security.Authentication;
 using System.Security.Cryptography.X509Certificates;
+using System.Text.Json;
 using Akka.Actor;
 using Milena.Client;
 using Milena.Host;
@@ -23,8 +24,9 @@ public sealed class CredentialChangeTests
     public async Task A_node_that_was_never_restarted_admits_one_that_knows_only_the_new_CA_and_password()
     {
         using var files = await SecuredFiles.CreateAsync(nodes: 2);
+        using var logs = new CapturedLogs();
         await using var cluster = new InProcessCluster(1);
-        var first = await cluster.StartAsync(1, more: files.ArgumentsOf(1));
+        var first = await cluster.StartAsync(1, logs, more: files.ArgumentsOf(1));
         var oldChain = ReadStatus(first).Trust!.Chain;
 
         foreach (var step in new[] { "trust", "issue", "drop" })
@@ -50,6 +52,16 @@ public sealed class CredentialChangeTests
         await client.SendAsync("orders", "b", "kept", partition: 1).AsTask().InTime();
         Assert.Empty(ReadStatus(first).Trust!.Chain.Intersect(oldChain));
         Assert.False(first.Ended.IsCompleted);
+
+        // A change of the CA closes the connections between the nodes, and they connect again.
+        foreach (var step in new[] { "trust", "issue", "drop" })
+        {
+            var before = new[] { first, cluster[2] }.Select(node => (Node: node, Trust: DescribeTrust(node))).ToList();
+            await files.RunAsync(new SecureChangeAuthorityCommand(TimeProvider.System), "--step", step);
+            await Wait.UntilAsync(() => before.TrueForAll(entry => DescribeTrust(entry.Node) != entry.Trust));
+        }
+
+        await logs.WhenLoggedAsync("because its password or certificate is no longer valid");
 
         // The next change of the password closes the connections with the old one, and the followers log in again.
         var lines = await File.ReadAllLinesAsync(files.PathOf("node-1.properties"));
@@ -160,6 +172,8 @@ public sealed class CredentialChangeTests
     }
 
     private static CredentialStatus ReadStatus(MilenaNode node) => node.Context.Broker!.ReadCredentialStatus();
+
+    private static string DescribeTrust(MilenaNode node) => JsonSerializer.Serialize(ReadStatus(node).Trust);
 
     /// <summary>Returns when the node has closed the connection.</summary>
     private static async Task ShowCertificateAsync(int port, X509Certificate2 certificate, SecuredFiles files)

@@ -135,7 +135,6 @@ public sealed class SecureChangeAuthorityCommand(TimeProvider time) : ICommand
             {folder.PathOf(SecuredFolder.AuthoritiesFile)} has only {subjects}.
 
             Copy it to every node and every client.
-            Open connections stay: if the old key was stolen, restart the nodes one at a time.
             Check: milena doctor no longer says that the CA is being changed.
             """;
     }

@@ -143,7 +143,6 @@ public sealed class SecureChangePasswordCommand : ICommand
             $"Check: milena doctor says that all brokers accept both. Then take {StepOption} use.",
         NodePassword.UseStep =>
             $"Check: milena doctor says that all brokers send the new one. Then take {StepOption} drop.",
-        _ => "Open connections stay: if the old password was stolen, restart the nodes one at a time."
-            + $"{Environment.NewLine}Check: milena doctor no longer says that the password is being changed.",
+        _ => "Check: milena doctor no longer says that the password is being changed.",
     };
 }
