@@ -24,6 +24,10 @@ public static class ListenerSettings
         return $"{Prefix}{listener.ToLowerInvariant()}.{mechanismPrefix}{setting}";
     }
 
+    /// <summary>Whether the setting can make a listener ask for a login.</summary>
+    public static bool DecidesLogin(string name) =>
+        Defining.Contains(name) || (WithoutPrefix(name) ?? name) == "ssl.client.auth";
+
     /// <summary>Whether the name is a TLS setting of a listener. These may change while the listener runs.</summary>
     public static bool IsOfTls(string name) =>
         name.StartsWith(Prefix, StringComparison.Ordinal)

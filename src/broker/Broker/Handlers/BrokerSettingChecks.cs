@@ -77,7 +77,7 @@ internal static class BrokerSettingChecks
             }
         }
 
-        var changesListeners = records.Exists(record => ListenerSettings.Defining.Contains(record.Name));
+        var changesListeners = records.Exists(record => ListenerSettings.DecidesLogin(record.Name));
         if (!changesListeners)
         {
             return null;
@@ -88,7 +88,7 @@ internal static class BrokerSettingChecks
             return broker.ListenersError(after, context.Connection.ListenerName);
         }
 
-        var hasDynamicListeners = ListenerSettings.Defining.Any(after.ConfigOf(target).ContainsKey);
+        var hasDynamicListeners = after.ConfigOf(target).Keys.Any(ListenerSettings.DecidesLogin);
         return hasDynamicListeners ? $"Broker {target.Name} itself has to be asked for its listeners." : null;
     }
 }

@@ -158,11 +158,18 @@ internal sealed class ClientListeners : IAsyncDisposable
     /// Accepts clients, and follows the cluster's settings from now on. Call it when the node's metadata is current.
     /// </summary>
     /// <param name="advertise">Gets the addresses for clients whenever they may have changed.</param>
+    /// <exception cref="StartupException">The cluster's settings give a listener the node's first login.</exception>
     public async Task OpenAsync(Action<IReadOnlyList<BrokerEndPoint>> advertise)
     {
         // Apply the dynamic settings before opening, so that a listener that the operator has removed never accepts a
         // client. A failure can be ignored here, because the loop below retries and logs it.
         await ReconcileListenersAsync();
+        var listeners = _running.Select(running => running.Listener);
+        if (_desired.FindLateLogin(listeners, _metadata.Current, _security) is { } lateLogin)
+        {
+            throw new StartupException(lateLogin);
+        }
+
         _running.ForEach(running => running.Socket.Open());
         InProcess!.Open();
         IsOpen = true;
@@ -221,6 +228,11 @@ internal sealed class ClientListeners : IAsyncDisposable
             {
                 return $"Brokers and this node's services use the listener {fixedListener.Name}://{fixedListener.Bind} ({fixedListener.Protocol}, advertised as {fixedListener.Advertised}). "
                     + "Keep it as it is, or change it in the configuration and restart.";
+            }
+
+            if (_desired.FindLateLogin(desired, image, _security) is { } lateLogin)
+            {
+                return lateLogin;
             }
 
             var closing = running.FindAll(active => !desired.Any(active.CanServe));

@@ -38,4 +38,24 @@ internal sealed class DesiredListeners(NodeConfiguration configuration)
 
         return Listener.Parse(listen: null, settings);
     }
+
+    /// <summary>
+    /// Finds a login that only the dynamic configuration asks for. The node's other ports would stay open beside it,
+    /// because they take their logins at the start.
+    /// </summary>
+    /// <returns>An error message with the lines to add, or null.</returns>
+    public string? FindLateLogin(IEnumerable<Listener> listeners, MetadataImage image, ListenerSecurity security)
+    {
+        if (configuration.IsSecured || listeners.FirstOrDefault(one => security.RequiresLogin(one, image)) is not { } late)
+        {
+            return null;
+        }
+
+        var lines = image.ConfigOf(ConfigResource.Broker(configuration.NodeId))
+            .Where(setting => ListenerSettings.DecidesLogin(setting.Key))
+            .Select(setting => $"{setting.Key}={setting.Value}")
+            .Order(StringComparer.Ordinal);
+        return $"The listener {late.Name} needs a login, and this node's other ports would stay open. A node takes its "
+            + $"first login only at its start. Start it with these lines in its configuration:\n{string.Join('\n', lines)}";
+    }
 }

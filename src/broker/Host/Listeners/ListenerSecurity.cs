@@ -60,6 +60,9 @@ internal sealed class ListenerSecurity(
         }
     }
 
+    public bool RequiresLogin(Listener listener, MetadataImage image) =>
+        listener.HasSasl || (listener.HasTls && ReadClientAuth(image, listener) == ClientCertificates.Required);
+
     /// <summary>Call it when a listener has closed, or could not be opened.</summary>
     public void Forget(Listener listener)
     {

@@ -3,6 +3,7 @@ using System.Net.Sockets;
 using Microsoft.Extensions.Logging;
 using Milena.Client;
 using Milena.Host;
+using Milena.Host.Configuration;
 using Milena.Model;
 using Milena.Protocol;
 using Milena.Support;
@@ -53,6 +54,9 @@ public sealed class DynamicConfigTests
         Assert.Contains(
             "cannot be opened",
             Alter(BrokerResource, (ProtocolMapSetting, "PLAINTEXT:PLAINTEXT,NEW:SSL"), listeners).ErrorMessage);
+        Assert.EndsWith(
+            $"NEW:SASL_PLAINTEXT\nlisteners={listeners.Item2}",
+            Alter(BrokerResource, (ProtocolMapSetting, "PLAINTEXT:PLAINTEXT,NEW:SASL_PLAINTEXT"), listeners).ErrorMessage);
         Assert.Contains("Ask at another", AlterAt(oldPort, BrokerResource, [map, listeners]).ErrorMessage);
         using (OccupyPort(newPort))
         {
@@ -140,6 +144,29 @@ public sealed class DynamicConfigTests
                 ((MetadataResponse)client.Ask(ApiKey.Metadata, 12, new MetadataRequest())!).Brokers);
             Assert.Equal(address, $"{reported.Host}:{reported.Port}");
         }
+    }
+
+    [Fact]
+    public async Task A_first_login_in_the_dynamic_configuration_is_refused_and_a_stored_one_fails_the_start()
+    {
+        using var certificates = new TestCertificates();
+        string[] open =
+        [
+            "--set", $"listeners={MainListener},SSL://127.0.0.1:{FreePorts.One()}",
+            "--set", $"ssl.keystore.location={certificates.IssueFile("node.pem", "CN=node")}",
+            "--set", $"ssl.truststore.location={certificates.Authority}",
+        ];
+        await using var cluster = new InProcessCluster(1);
+        await cluster.StartAsync(1, more: open);
+        Assert.Equal(ErrorCode.InvalidRequest, cluster.ConfigureBroker(1, broker: 1, "ssl.client.auth", "required"));
+        await cluster.StopAsync(1);
+        await cluster.StartAsync(1, more: [.. open, "--set", "ssl.client.auth=required"]);
+        Assert.Equal(ErrorCode.None, cluster.ConfigureBroker(1, broker: 1, "ssl.client.auth", "required"));
+        await cluster.StopAsync(1);
+
+        var error = await Assert.ThrowsAsync<StartupException>(() => cluster.StartAsync(1, more: open));
+
+        Assert.EndsWith("\nssl.client.auth=required", error.Message);
     }
 
     private static TcpListener OccupyPort(int port)
