@@ -8,7 +8,7 @@ namespace Milena.Data.Modules;
 /// <remarks>The broker has no keys, so it can only tell whether a field has the form of ciphertext.</remarks>
 internal sealed class EncryptionCheck(LocalRegistry registry, string topic, bool isKey)
 {
-    private readonly string _topicSubject = isKey ? $"{topic}-key" : $"{topic}-value";
+    private readonly string _topicSubject = registry.FindSubjectOf(topic, isKey);
 
     private string Part => isKey ? "key" : "value";
 
@@ -89,7 +89,7 @@ internal sealed class EncryptionCheck(LocalRegistry registry, string topic, bool
 
         foreach (var subject in (ReadOnlySpan<string>)[$"{topic}-{name}", name])
         {
-            if (registry.Has(subject, frame) && registry.Encrypts(subject))
+            if (registry.Has(subject, frame, withDeleted: true) && registry.Encrypts(subject))
             {
                 return subject;
             }

@@ -198,15 +198,18 @@ public sealed class LocalRegistry : ISchemaRegistry, IAsyncDisposable
 
     /// <summary>
     /// Whether a record's schema is registered under the subject, in the default context. Checks only the state in
-    /// memory, and ignores deleted versions.
+    /// memory.
     /// </summary>
-    public bool Has(string subject, SchemaFrame frame)
+    public bool Has(string subject, SchemaFrame frame, bool withDeleted = false)
     {
         var state = Log.State;
         return FindContextId(state, frame) is { } key
             && state.ById.TryGetValue(key, out var versions)
-            && versions.Exists(version => !version.Deleted && version.Subject == subject);
+            && versions.Exists(version => (withDeleted || !version.Deleted) && version.Subject == subject);
     }
+
+    /// <summary>The subject whose versions apply to a topic's keys or values, in the state in memory.</summary>
+    public string FindSubjectOf(string topic, bool isKey) => GetEncryptedSubjects().FindSubjectOf(topic, isKey);
 
     /// <summary>Whether a subject's newest version encrypts data, in the state in memory.</summary>
     public bool Encrypts(string subject) => GetEncryptedSubjects().Contains(subject);
@@ -262,7 +265,7 @@ public sealed class LocalRegistry : ISchemaRegistry, IAsyncDisposable
     {
         try
         {
-            var version = state.LiveVersionsOf(subject).LastOrDefault(live => live.Id == id.Id);
+            var version = state.VersionsOf(subject).Values.LastOrDefault(candidate => candidate.Id == id.Id);
             return version is null ? null : EncryptionGuard.FindLostEncryption(Reader, state, version);
         }
         catch (Exception e) when (RegistryErrors.FromException(e) is { } error)

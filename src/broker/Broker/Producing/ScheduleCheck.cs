@@ -124,8 +124,13 @@ internal sealed class ScheduleCheck : IRecordCheck
         }
 
         // A restore writes old records into a paused topic, and the target's rules may have changed since then. Check
-        // only the size here. The target still validates each record on delivery.
-        return _isPaused ? FindSizeProblem(record) : FindDeliveryProblem(delivered, addedBytes);
+        // only what must not be stored. The target still validates each record on delivery.
+        if (_isPaused)
+        {
+            return FindSizeProblem(record) ?? _targetSchemas?.FindPlaintext(delivered);
+        }
+
+        return FindDeliveryProblem(delivered, addedBytes);
     }
 
     private string? FindSizeProblem(in RecordView record)

@@ -14,25 +14,32 @@ internal sealed class SchemaCheck(
     /// <summary>Whether schemas that this broker has not read yet may change the result.</summary>
     public bool MayPassLater { get; private set; }
 
-    public string? FindProblem(in RecordView record)
+    public string? FindProblem(in RecordView record) => FindProblem(record, requirements);
+
+    /// <summary>Checks only the encryption.</summary>
+    public string? FindPlaintext(in RecordView record) => FindProblem(record, required: null);
+
+    private string? FindProblem(in RecordView record, TopicRequirement? required)
     {
         if (record.HasKey
-            && FindProblem(isKey: true, FindLastHeader(record, "__key_schema_id"u8), record.Key) is { } keyProblem)
+            && FindProblem(isKey: true, required?.Keys, FindLastHeader(record, "__key_schema_id"u8), record.Key)
+                is { } keyProblem)
         {
             return keyProblem;
         }
 
         if (record.HasValue)
         {
-            return FindProblem(isKey: false, FindLastHeader(record, "__value_schema_id"u8), record.Value);
+            return FindProblem(
+                isKey: false, required?.Values, FindLastHeader(record, "__value_schema_id"u8), record.Value);
         }
 
         return null;
     }
 
-    private string? FindProblem(bool isKey, ReadOnlySpan<byte> header, ReadOnlySpan<byte> data)
+    private string? FindProblem(
+        bool isKey, SchemaRequirement? requirement, ReadOnlySpan<byte> header, ReadOnlySpan<byte> data)
     {
-        var requirement = isKey ? requirements?.Keys : requirements?.Values;
         if (schemas is null)
         {
             return requirement is null ? null : "The topic demands schemas, and this broker has no schema registry.";

@@ -23,7 +23,18 @@ internal sealed class EncryptedSubjects(SchemaReader reader, RegistryState state
     public bool MayApplyTo(string topic) =>
         _hasRecordSubjects.Value
         || _byTopic.GetOrAdd(
-            topic, static (name, self) => self.Contains($"{name}-key") || self.Contains($"{name}-value"), this);
+            topic,
+            static (name, self) => self.Contains(self.FindSubjectOf(name, isKey: true))
+                || self.Contains(self.FindSubjectOf(name, isKey: false)),
+            this);
+
+    /// <summary>Follows an alias, but not into another context, whose schemas a broker cannot tell by their ids.</summary>
+    public string FindSubjectOf(string topic, bool isKey)
+    {
+        var subject = isKey ? $"{topic}-key" : $"{topic}-value";
+        var target = state.ResolveAlias(subject);
+        return SubjectName.ContextOf(target) == SubjectName.DefaultContext ? target : subject;
+    }
 
     private static bool IsNamedAfterTopic(string subject) =>
         subject.EndsWith("-key", StringComparison.Ordinal) || subject.EndsWith("-value", StringComparison.Ordinal);

@@ -8,7 +8,7 @@ namespace Milena.SchemaRegistry.Rules;
 /// </summary>
 /// <remarks>
 /// Producers register the schema of their type, which has neither rules nor tags. A request with a <c>ruleSet</c> or an
-/// id of its own comes from an administrator, who may stop encrypting. Only its tags are checked.
+/// id of its own comes from an administrator, who may stop encrypting by saying so.
 /// </remarks>
 internal static class EncryptionGuard
 {
@@ -33,7 +33,7 @@ internal static class EncryptionGuard
         {
             throw RegistryErrors.InvalidRules(
                 $"{problem}, so its records would be written in clear. Write with the newest version "
-                + "(use.latest.version), or register the schema with a ruleSet of its own.");
+                + "(use.latest.version), or register the schema with its tags and a ruleSet.");
         }
 
         return version;
@@ -88,33 +88,32 @@ internal static class EncryptionGuard
         }
     }
 
-    /// <summary>
-    /// Checks a request with rules of its own: a field must not lose a tag that these rules still encrypt.
-    /// </summary>
-    /// <exception cref="Http.RejectedException">A field has lost its tag, which is probably misspelled.</exception>
-    public static void RequireTagsKept(
+    /// <summary>Checks a request with rules of its own, which replace those of the latest version.</summary>
+    /// <exception cref="Http.RejectedException">A field has lost its tag or rule, probably by mistake.</exception>
+    public static void RequireFieldsKept(
         SchemaReader reader, RegistryState state, SchemaRequest request, SchemaVersion version, ParsedSchema schema)
     {
         var latest = state.LiveVersionsOf(version.Subject).LastOrDefault();
-        if (latest is null || request.RuleSet is null || request.SchemaTagsToRemove is { Count: > 0 })
+        if (latest is null || request.RuleSet is null || request.SchemaTagsToRemove is { Count: > 0 }
+            || SchemaRules.Of(latest.Metadata, latest.RuleSet) is not { Encrypts: true } latestRules)
         {
             return;
         }
 
         var rules = SchemaRules.Of(version.Metadata, version.RuleSet);
-        var latestRules = SchemaRules.Of(latest.Metadata, latest.RuleSet);
-        var keptTags = ListEncryptedTags(latestRules).Intersect(ListEncryptedTags(rules)).ToList();
-        if (keptTags.Count == 0)
+        var latestCounts = CountFieldsByName(reader.Read(state, latest), latestRules, ListEncryptedTags(latestRules));
+        var field = FindUntaggedField(latestCounts, schema, rules);
+        var loss = field is null ? null : $"the tag of the field '{field}', or its rule";
+        if (EncryptsAllFields(latestRules) && !EncryptsAllFields(rules))
         {
-            return;
+            loss = "the rule that encrypts all fields";
         }
 
-        var latestCounts = CountFieldsByName(reader.Read(state, latest), latestRules, keptTags);
-        if (FindUntaggedField(latestCounts, schema, rules) is { } field)
+        if (loss is not null)
         {
             throw RegistryErrors.InvalidRules(
-                $"Version {latest.Version} of '{version.Subject}' encrypts data, and this schema lacks the tag of the "
-                + $"field '{field}'. Correct the tag. To stop encrypting the field, register with force=true.");
+                $"Version {latest.Version} of '{version.Subject}' encrypts data, and this schema lacks {loss}. "
+                + "Check its tags and its ruleSet, which replaces all rules. To stop encrypting, register with force=true.");
         }
     }
 

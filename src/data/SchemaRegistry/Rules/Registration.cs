@@ -22,12 +22,18 @@ internal sealed class Registration(
     private readonly ConditionalWeakTable<RegistryState, ConcurrentDictionary<string, Repetition>> _repeatedRegistrations = [];
 
     /// <param name="force">Registers a schema although it is incompatible, or seems to have a wrong tag.</param>
+    /// <param name="removesRules">Whether the client has named the rules that the request lacks.</param>
     /// <returns>The version that the schema has, or gets.</returns>
     /// <exception cref="Http.RejectedException">
     /// The schema is invalid or incompatible, or the subject's mode forbids it.
     /// </exception>
     public WriteDecision<SchemaVersion> Register(
-        RegistryState state, string subject, SchemaRequest request, bool normalize, bool force = false)
+        RegistryState state,
+        string subject,
+        SchemaRequest request,
+        bool normalize,
+        bool force = false,
+        bool removesRules = false)
     {
         var originalRequest = request;
         // Many clients send an empty reference list. Replace it with null, because the cache key compares lists by
@@ -93,7 +99,11 @@ internal sealed class Registration(
             EncryptionGuard.RequireTagsUsed(originalRequest, schema, parsed);
             if (!force)
             {
-                EncryptionGuard.RequireTagsKept(reader, state, originalRequest, schema, parsed);
+                if (!removesRules)
+                {
+                    EncryptionGuard.RequireFieldsKept(reader, state, originalRequest, schema, parsed);
+                }
+
                 RequireCompatible(state, schema, parsed);
             }
         }
@@ -151,7 +161,8 @@ internal sealed class Registration(
                 Version: request.NewVersion,
                 SchemaTagsToAdd: request.TagsToAdd,
                 SchemaTagsToRemove: request.TagsToRemove),
-            normalize: false);
+            normalize: false,
+            removesRules: request.RulesToRemove is { Count: > 0 });
     }
 
     /// <summary>The version of the subject that has this schema.</summary>

@@ -47,8 +47,45 @@ public sealed class PlaintextTests(PlaintextTests.Node node) : IClassFixture<Pla
 
         await AssertRefusedAsync("has no rule that encrypts", "mixed", Frame(old, Mail));
 
+        await node.SendAsync(HttpMethod.Delete, "subjects/Guest/versions/1", []);
+        await AssertRefusedAsync("has no rule that encrypts", "mixed", Frame(old, Mail));
+
         await SendAsync("mixed", [.. Frame(old, Mail), 1, 2, 3]);
         await SendAsync("mixed", Encoding.UTF8.GetBytes(Mail));
+    }
+
+    [Fact]
+    public async Task A_rule_holds_under_an_alias_and_in_a_paused_schedule_topic()
+    {
+        var paused = new Dictionary<string, string>
+        {
+            ["cleanup.policy"] = "compact",
+            ["milena.schedule.target"] = "members",
+            ["milena.schedule.paused"] = "true",
+        };
+        await node.Client.Admin.CreateTopicAsync("members", 1);
+        await node.Client.Admin.CreateTopicAsync("members-later", 1, configs: paused);
+        var id = await node.RegisterAsync("persons-value", encrypts: true);
+        await node.SendAsync(HttpMethod.Put, "config/members-value", new() { ["alias"] = "persons-value" });
+
+        await AssertRefusedAsync("has User.Mail in clear", "members", Frame(id, Mail));
+        await AssertRefusedAsync(
+            "has User.Mail in clear", "members-later", Frame(id, Mail), [new("milena.deliver.after", "1s"u8.ToArray())]);
+    }
+
+    [Fact]
+    public async Task Other_rules_replace_the_encryption_only_by_force()
+    {
+        await node.RegisterAsync("staff-value", encrypts: true);
+        var version = JsonNode.Parse("""
+            {"ruleSet": {"domainRules": [{"name": "any", "kind": "CONDITION", "mode": "WRITE", "type": "CEL", "expr": "true"}]}}
+            """)!.AsObject();
+
+        var error = await Assert.ThrowsAsync<HttpRequestException>(
+            () => node.SendAsync(HttpMethod.Post, "subjects/staff-value/versions", version));
+
+        Assert.Contains("or its rule", error.Message, StringComparison.Ordinal);
+        await node.SendAsync(HttpMethod.Post, "subjects/staff-value/versions?force=true", version);
     }
 
     [Fact]
@@ -97,12 +134,14 @@ public sealed class PlaintextTests(PlaintextTests.Node node) : IClassFixture<Pla
         return bytes;
     }
 
-    private Task<RecordPosition> SendAsync(string topic, byte[]? value) =>
-        node.Client.SendAsync(topic, "key", value).AsTask();
+    private Task<RecordPosition> SendAsync(
+        string topic, byte[]? value, KeyValuePair<string, byte[]?>[]? headers = null) =>
+        node.Client.SendAsync(topic, "key", value, headers: headers).AsTask();
 
-    private async Task AssertRefusedAsync(string reason, string topic, byte[] value)
+    private async Task AssertRefusedAsync(
+        string reason, string topic, byte[] value, KeyValuePair<string, byte[]?>[]? headers = null)
     {
-        var error = await Assert.ThrowsAnyAsync<ClientException>(() => SendAsync(topic, value));
+        var error = await Assert.ThrowsAnyAsync<ClientException>(() => SendAsync(topic, value, headers));
         Assert.Contains(reason, error.Message, StringComparison.Ordinal);
     }
 
@@ -154,8 +193,7 @@ public sealed class PlaintextTests(PlaintextTests.Node node) : IClassFixture<Pla
             using var request = new HttpRequestMessage(method, path) { Content = JsonContent.Create(body) };
             using var response = await _http.SendAsync(request);
             var text = await response.Content.ReadAsStringAsync();
-            Assert.True(response.IsSuccessStatusCode, text);
-            return JsonNode.Parse(text)!;
+            return response.IsSuccessStatusCode ? JsonNode.Parse(text)! : throw new HttpRequestException(text);
         }
     }
 }
