@@ -9,12 +9,14 @@ public static class UserDeletion
 {
     extension(AdminClient admin)
     {
-        /// <summary>Returns the warnings to show before deleting a user; null if the user does not exist.</summary>
+        /// <summary>Returns the warnings to show before deleting a user; null if there is nothing to delete.</summary>
         public async Task<IReadOnlyList<string>?> WarnOfDeletingAsync(
             string user, CancellationToken cancellation = default)
         {
             var users = await admin.DescribeScramUsersAsync(cancellation).ConfigureAwait(false);
-            if (!users.ContainsKey(user))
+            var (obsolete, denials) = await PlanRulesAsync(admin, user, cancellation).ConfigureAwait(false);
+            var hasPassword = users.ContainsKey(user);
+            if (!hasPassword && obsolete.Count == 0)
             {
                 return null;
             }
@@ -26,7 +28,13 @@ public static class UserDeletion
                 warnings.Add($"{user} is one of super.users, which may do everything.");
             }
 
-            if (users.Count == 1)
+            if (!hasPassword)
+            {
+                warnings.Add(
+                    $"{user} has no password in the cluster. End its login where that comes from: "
+                        + "sasl.jaas.config, a directory, an identity provider or a certificate.");
+            }
+            else if (users.Count == 1)
             {
                 warnings.Add(
                     "It is the last user with a password: a cluster without any makes that of milena.add-scram again, "
@@ -41,13 +49,11 @@ public static class UserDeletion
                         + "A Milena cluster ends them with the user.");
             }
 
-            var (_, denials) = await PlanRulesAsync(admin, user, cancellation).ConfigureAwait(false);
             if (denials.Count > 0)
             {
                 warnings.Add(
-                    $"Only {user} has ACLs for {string.Join(", ", denials.Select(RuleText.ResourceOf))}. "
-                        + $"Each keeps one that denies {user}, because {AccessPolicy.AllowWithoutRuleSetting} "
-                        + "may open it to everybody.");
+                    $"{user} keeps ACLs that deny it {string.Join(", ", denials.Select(RuleText.ResourceOf).Distinct())}. "
+                        + "Otherwise its connectors and queries could use what is open to everybody or to a group.");
             }
 
             return warnings;
@@ -93,28 +99,42 @@ public static class UserDeletion
             Operation: AclOperation.All or AclOperation.Alter,
         };
 
-    /// <returns>
-    /// The rules to delete, and the denials that keep a resource closed where one without any rule is open.
-    /// </returns>
+    /// <returns>The rules to delete, and the denials that must take their place.</returns>
+    /// <remarks>
+    /// The user's connectors and queries outlive it, and it may have another login. So it is denied what everybody or
+    /// a group may do, and the resources that would be open without its rules.
+    /// </remarks>
     private static async Task<(List<AclRule> Obsolete, List<AclRule> Denials)> PlanRulesAsync(
         AdminClient admin, string user, CancellationToken cancellation)
     {
         var principal = $"User:{user}";
-        var rules = await admin.FindRulesAsync([new()], cancellation).ConfigureAwait(false) ?? [];
-        var rulesByIsOwn = rules.ToLookup(rule => rule.Principal == principal && principal != AccessRule.Everyone);
-        var policies = await admin.ListPoliciesAsync(cancellation).ConfigureAwait(false);
-        var isClosedWithoutRule = policies.Count > 0 && !policies.Any(policy => policy.Policy.AllowWithoutRule);
-        if (isClosedWithoutRule)
+        if (principal == AccessRule.Everyone)
         {
-            return ([.. rulesByIsOwn[true]], []);
+            return ([], []);
         }
 
-        var denials = rulesByIsOwn[true].Select(DenyResource).Except(rulesByIsOwn[false].Select(DenyResource)).ToList();
+        var rules = await admin.FindRulesAsync([new()], cancellation).ConfigureAwait(false) ?? [];
+        var rulesByIsOwn = rules.ToLookup(rule => rule.Principal == principal);
+        var denials = rules.Where(IsSharedPermission)
+            .Select(rule => DenyResource(rule) with { Operation = rule.Operation })
+            .Distinct()
+            .ToList();
+        var policies = await admin.ListPoliciesAsync(cancellation).ConfigureAwait(false);
+        var isClosedWithoutRule = policies.Count > 0 && !policies.Any(policy => policy.Policy.AllowWithoutRule);
+        if (!isClosedWithoutRule)
+        {
+            denials.AddRange(rulesByIsOwn[true].Select(DenyResource).Except(rulesByIsOwn[false].Select(DenyResource)));
+        }
+
         return ([.. rulesByIsOwn[true].Except(denials)], denials);
 
         AclRule DenyResource(AclRule rule) =>
             new(rule.ResourceType, rule.ResourceName, principal, AclOperation.All, AclPermission.Deny, rule.Pattern);
     }
+
+    private static bool IsSharedPermission(AclRule rule) =>
+        rule.Permission == AclPermission.Allow
+        && (rule.Principal == AccessRule.Everyone || rule.Principal.StartsWith("Group:", StringComparison.Ordinal));
 
     private static async Task DeleteRulesAsync(
         AdminClient admin, IEnumerable<AclRule> rules, CancellationToken cancellation)

@@ -96,6 +96,25 @@ public sealed class DelegationTokenCommandTests(TokenCluster cluster) : IClassFi
         (await RunAsync("operator", "user", "delete", "carol", "--yes")).Succeeded();
     }
 
+    [Fact]
+    public async Task A_user_without_a_password_loses_its_ACLs_and_is_denied_what_everybody_may_do()
+    {
+        var admin = cluster.Broker.Client.Admin;
+        AclRule own = new(AclResourceType.Topic, "visits", "User:guest", AclOperation.Read);
+        AclRule ofEverybody = own with { ResourceName = "menus", Principal = "User:*" };
+        (await admin.CreateAclsAsync([own, own with { Principal = "User:host" }, ofEverybody])).ThrowIfFailed();
+        await cluster.Broker.WaitForMetadataAsync(Wait.Token());
+
+        var run = await RunAsync("admin", "user", "delete", "guest", "--yes");
+
+        await admin.DeleteRuleAsync(ofEverybody);
+        await cluster.Broker.WaitForMetadataAsync(Wait.Token());
+        Assert.Contains("guest has no password in the cluster", run.Errors);
+        Assert.Equal(
+            [own with { ResourceName = "menus", Permission = AclPermission.Deny }],
+            await admin.DescribeAclsAsync(new(Principal: "User:guest")));
+    }
+
     /// <remarks>This client may not read whether a resource without ACLs is open.</remarks>
     [Fact]
     public async Task A_resource_that_could_become_open_keeps_a_denial_of_its_last_user()
@@ -110,7 +129,7 @@ public sealed class DelegationTokenCommandTests(TokenCluster cluster) : IClassFi
 
         var run = await RunAsync("clerk", "user", "delete", "frank", "--yes");
 
-        Assert.Contains("Only frank has ACLs for the topic 'wages'. ", run.Errors);
+        Assert.Contains("frank keeps ACLs that deny it the topic 'wages'. ", run.Errors);
         Assert.Equal(
             [own with { Operation = AclOperation.All, Permission = AclPermission.Deny }],
             await admin.DescribeAclsAsync(new(Principal: "User:frank")));
