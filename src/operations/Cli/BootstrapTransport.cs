@@ -80,6 +80,8 @@ internal sealed class BootstrapTransport(
         TimeoutException =>
             $"No broker responds at {server}: nothing has come within {timeout.TotalSeconds} s. "
                 + "See whether the node is suspended or overloaded, or name another broker with --server HOST:PORT.",
+        _ when error.Message.Contains("security.protocol=", StringComparison.Ordinal) =>
+            $"No broker responds at {server}: {error.Message.TrimEnd('.')}. Name a client's settings with --config FILE.",
         _ =>
             $"No broker responds at {server}: {error.Message.TrimEnd('.')}. Start a node with 'milena start', "
                 + "or name a broker with --server HOST:PORT.",

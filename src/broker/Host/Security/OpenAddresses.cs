@@ -137,7 +137,7 @@ internal sealed class OpenAddresses(NodeConfiguration configuration, ILogger log
         {
             WarnOrReject(
                 $"the listener {listener.Name} at {listener.Bind} lets in every client",
-                "give it the protocol SASL_SSL in listener.security.protocol.map, or let it listen on 127.0.0.1");
+                "set up TLS and logins, as 'milena secure init' does, or let it listen on 127.0.0.1");
         }
     }
 

@@ -155,7 +155,9 @@ public sealed class ScramMechanism(ScramUsers users, ServiceLogins? services = n
             var serverSignature = hash.Hmac(_credential.ServerKey.Span, authMessage);
             if (!isProofValid || !_userExists)
             {
-                return AuthenticationErrors.WrongCredentials(first.User) with { Bytes = "e=invalid-proof"u8.ToArray() };
+                var rejection = AuthenticationErrors.WrongCredentials(first.User);
+                var hint = users.IsEmpty ? $"; the cluster has no {hash.MechanismName()} user, and MILENA_ADD_SCRAM sets the first" : "";
+                return rejection with { Reason = rejection.Reason + hint, Bytes = "e=invalid-proof"u8.ToArray() };
             }
 
             var serverFinal = Encoding.UTF8.GetBytes("v=" + Convert.ToBase64String(serverSignature));

@@ -27,6 +27,8 @@ public sealed class ScramUsers(ScramHash hash, IScramCredentials credentials)
 
     public ScramHash Hash => hash;
 
+    internal bool IsEmpty => credentials.First is null;
+
     /// <returns>The credential, and whether the user exists.</returns>
     public (ScramCredential Credential, bool Exists) Find(string user)
     {

@@ -37,7 +37,10 @@ public sealed record ServiceEndpoint(string Key, string Scheme, string? Host, in
     internal Uri? ToUrl(string brokerHost)
     {
         var urlAtBroker = new UriBuilder(Scheme, brokerHost, Port).Uri;
-        var url = Host is null ? urlAtBroker : new UriBuilder(Scheme, Host, Port).Uri;
+
+        // A certificate for the broker at localhost need not be for its address too.
+        var isAtBroker = Host is null || (Scheme, Host, brokerHost) is ("https", "127.0.0.1", "localhost");
+        var url = isAtBroker ? urlAtBroker : new UriBuilder(Scheme, Host, Port).Uri;
         return url.IsLoopback && !urlAtBroker.IsLoopback ? null : url;
     }
 

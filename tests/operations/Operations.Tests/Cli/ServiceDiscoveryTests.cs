@@ -51,7 +51,8 @@ public sealed class ServiceDiscoveryTests(WholeNode node)
     [InlineData(null, "node-1.example", "https://node-1.example:8083/")]
     [InlineData(null, "2001:db8::1", "https://[2001:db8::1]:8083/")]
     [InlineData("connect.example", "node-1.example", "https://connect.example:8083/")]
-    [InlineData("127.0.0.1", "localhost", "https://127.0.0.1:8083/")]
+    [InlineData("127.0.0.1", "localhost", "https://localhost:8083/")]
+    [InlineData("127.0.0.2", "localhost", "https://127.0.0.2:8083/")]
     [InlineData("127.0.0.1", "node-1.example", null)]
     public void An_endpoint_is_addressed_as_the_client_can_reach_it(string? host, string broker, string? expected) =>
         Assert.Equal(expected, new ServiceEndpoint("connect", "https", host, 8083).ToUrl(broker)?.AbsoluteUri);
