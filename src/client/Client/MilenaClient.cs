@@ -1,4 +1,3 @@
-using System.ComponentModel;
 using System.Globalization;
 using System.Runtime.CompilerServices;
 using Milena.Model;
@@ -97,11 +96,6 @@ public sealed class MilenaClient : IAsyncDisposable
 
         return new MilenaClient(new ClusterLink(transport, brokers, options ?? new ClientOptions()));
     }
-
-    /// <inheritdoc cref="Connect(ITransport, string, ClientOptions?)"/>
-    [EditorBrowsable(EditorBrowsableState.Never)]
-    public static MilenaClient Connect(ICarrier carrier, string addresses, ClientOptions? options = null) =>
-        Connect(transport: carrier, addresses, options);
 
     /// <summary>
     /// Sends one record, its key and value in the formats of <see cref="Serdes"/> or

@@ -1,5 +1,3 @@
-using System.ComponentModel;
-
 namespace Milena.Connect.Api;
 
 /// <summary>Decides whether and when a connector repeats an HTTP request.</summary>
@@ -21,10 +19,6 @@ public static class HttpRetry
 
     /// <summary>The limit of <see cref="Backoff"/>, unless the first pause is longer.</summary>
     public static TimeSpan MaxBackoff { get; } = TimeSpan.FromMinutes(1);
-
-    /// <summary>Another name for <see cref="MaxBackoff"/>, for programs written against 0.3.0.</summary>
-    [EditorBrowsable(EditorBrowsableState.Never)]
-    public static TimeSpan LongestBackoff => MaxBackoff;
 
     /// <summary>
     /// Whether the same request may succeed later: Request Timeout, Too Early, Too Many Requests, or a server error.

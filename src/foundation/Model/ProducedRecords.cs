@@ -1,5 +1,4 @@
 using System.Buffers.Binary;
-using System.ComponentModel;
 
 namespace Milena.Model;
 
@@ -15,10 +14,6 @@ public static class ProducedRecords
     /// anything else.
     /// </summary>
     public static bool HasValidHeader(ReadOnlySpan<byte> records) => ReadBatchLength(records, out _) == ErrorCode.None;
-
-    /// <inheritdoc cref="HasValidHeader"/>
-    [EditorBrowsable(EditorBrowsableState.Never)]
-    public static bool BeginsWell(ReadOnlySpan<byte> records) => HasValidHeader(records);
 
     /// <summary>Finds the one batch that Produce v3 and up must hold, as Kafka splits the field.</summary>
     /// <param name="length">

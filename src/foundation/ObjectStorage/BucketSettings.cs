@@ -1,4 +1,3 @@
-using System.ComponentModel;
 using System.Net;
 using Milena.Platform;
 
@@ -32,16 +31,8 @@ public abstract record BucketSettings
     /// </summary>
     public TimeSpan? RequestTimeout { get; init; }
 
-    /// <summary>Another name for <see cref="RequestTimeout"/>, for programs written against 0.3.0.</summary>
-    [EditorBrowsable(EditorBrowsableState.Never)]
-    public TimeSpan? Patience { get => RequestTimeout; init => RequestTimeout = value; }
-
     /// <summary>The timeout of each try of a request; null for none.</summary>
     public TimeSpan? AttemptTimeout { get; init; }
-
-    /// <summary>Another name for <see cref="AttemptTimeout"/>, for programs written against 0.3.0.</summary>
-    [EditorBrowsable(EditorBrowsableState.Never)]
-    public TimeSpan? AttemptPatience { get => AttemptTimeout; init => AttemptTimeout = value; }
 
     internal HttpClient CreateHttpClient() => HttpClientFactory.CreateClient(
         new HttpHandlerOptions

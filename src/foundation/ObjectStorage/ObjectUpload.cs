@@ -1,5 +1,4 @@
 using System.Buffers;
-using System.ComponentModel;
 
 namespace Milena.ObjectStorage;
 
@@ -13,10 +12,6 @@ public sealed class ObjectUpload : Stream
 {
     /// <summary>S3 refuses smaller parts, the last one excepted.</summary>
     public const int MinPartBytes = 5 << 20;
-
-    /// <summary>Another name for <see cref="MinPartBytes"/>, for programs written against 0.3.0.</summary>
-    [EditorBrowsable(EditorBrowsableState.Never)]
-    public const int LeastPartBytes = MinPartBytes;
 
     /// <summary>S3 accepts no more parts per object.</summary>
     public const int MaxParts = 10_000;

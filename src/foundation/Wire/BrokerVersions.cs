@@ -1,4 +1,3 @@
-using System.ComponentModel;
 using Milena.Model;
 using Milena.Protocol;
 
@@ -12,10 +11,6 @@ public sealed class BrokerVersions
     /// can read.
     /// </summary>
     public const short RequestVersion = 3;
-
-    /// <summary>Another name for <see cref="RequestVersion"/>, for programs written against 0.3.0.</summary>
-    [EditorBrowsable(EditorBrowsableState.Never)]
-    public const short QuestionVersion = RequestVersion;
 
     /// <summary>The name by which this client's software makes itself known to brokers.</summary>
     public const string SoftwareName = "milena";
@@ -49,10 +44,6 @@ public sealed class BrokerVersions
             ClientSoftwareName = SoftwareName,
             ClientSoftwareVersion = typeof(BrokerVersions).Assembly.GetName().Version!.ToString(3),
         };
-
-    /// <summary>Another name for <see cref="Request"/>, for programs written against 0.3.0.</summary>
-    [EditorBrowsable(EditorBrowsableState.Never)]
-    public static ApiVersionsRequest Question() => Request();
 
     /// <summary>Chooses the versions from a broker's response.</summary>
     /// <param name="answer">The response to <see cref="Request"/>.</param>

@@ -75,7 +75,7 @@ public class JdbcSourceBenchmarks
 
         public ILogger Logger => NullLogger.Instance;
 
-        public void Tell(string subject, string? sentence)
+        public void ReportStatus(string subject, string? sentence)
         {
         }
 

@@ -34,19 +34,19 @@ internal abstract class Capture(TestDatabase database) : ISourceTaskContext, ICo
     public ValueTask<IReadOnlyDictionary<string, object?>?> FindOffsetAsync(
         IReadOnlyDictionary<string, object?> partition, CancellationToken cancellation) => new(Offset);
 
-    public void Tell(string subject, string? sentence)
+    public void ReportStatus(string subject, string? sentence)
     {
         Notes[subject] = sentence;
         Failures[subject] = null;
     }
 
-    public void TellTrouble(string subject, string? sentence)
+    public void ReportFailure(string subject, string? sentence)
     {
         Notes[subject] = sentence;
         Failures[subject] = sentence;
     }
 
-    public void ReportDataLoss(string subject, string? sentence) => TellTrouble(subject, sentence);
+    public void ReportDataLoss(string subject, string? sentence) => ReportFailure(subject, sentence);
 
     public void RequestNewTasks()
     {

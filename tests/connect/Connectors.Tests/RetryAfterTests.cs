@@ -82,7 +82,6 @@ public sealed class RetryAfterTests
 
         Assert.Equal(TimeSpan.FromMinutes(1), HttpRetry.Backoff(TimeSpan.FromSeconds(59), int.MaxValue));
         Assert.Equal(TimeSpan.FromMinutes(1), HttpRetry.MaxBackoff);
-        Assert.Equal(HttpRetry.MaxBackoff, HttpRetry.LongestBackoff);
     }
 
     [Fact]

@@ -79,22 +79,22 @@ public sealed class HostedApplicationTests(BrokerFixture milena) : IClassFixture
         using var host = BuildHost();
         var app = host.Services.GetRequiredService<StreamsApplication>();
         await host.StartAsync(Deadline);
-        var early = await app.GetAsync<string, long>("counts", "word 0", Deadline);
-        Assert.Equal(AnswerKind.NotReady, early.Kind);
+        var early = await app.LookupAsync<string, long>("counts", "word 0", Deadline);
+        Assert.Equal(StoreResultKind.NotReady, early.Kind);
         Assert.Contains("waits for its topics", early.Reason, StringComparison.Ordinal);
 
         await SendAsync(createTopic: true);
-        var found = new StoreAnswer<long>(AnswerKind.Found, 1);
+        var found = new StoreResult<long>(StoreResultKind.Found, 1);
         var from = DateTimeOffset.UnixEpoch;
         var to = DateTimeOffset.UtcNow.AddDays(1);
-        await WhenAsync(app, async () => await app.GetAsync<string, long>("counts", "word 3", Deadline) == found);
+        await WhenAsync(app, async () => await app.LookupAsync<string, long>("counts", "word 3", Deadline) == found);
         await WhenAsync(
             app,
-            async () => (await app.GetWindowsAsync<string, long>("windows", "word 3", from, to, Deadline)).Value
+            async () => (await app.LookupWindowsAsync<string, long>("windows", "word 3", from, to, Deadline)).Value
                 is [{ Value: 1 }]);
         await WhenAsync(
             app,
-            async () => (await app.GetSessionsAsync<string, long>("sessions", "word 3", from, to, Deadline)).Value
+            async () => (await app.LookupSessionsAsync<string, long>("sessions", "word 3", from, to, Deadline)).Value
                 is [{ Value: 1 }]);
         await host.StopAsync(Deadline);
     }
@@ -263,17 +263,6 @@ public sealed class HostedApplicationTests(BrokerFixture milena) : IClassFixture
         Assert.Equal(
             (2, true, TimeSpan.FromMilliseconds(100)), (options.Threads, options.ExactlyOnce, options.CommitInterval));
         Assert.Equal("a", options.Tags["zone"]);
-    }
-
-    [Theory]
-    [InlineData("EmitsEagerly", "StandbyReplicas")]
-    [InlineData("TellsAtOnce", "StandbyCopies")]
-    public void The_configuration_section_accepts_current_and_legacy_option_names(string emits, string standbys)
-    {
-        using var host = BuildHost(settings: new() { [$"Streams:{emits}"] = "false", [$"Streams:{standbys}"] = "2" });
-        var options = host.Services.GetRequiredService<IOptionsMonitor<MilenaStreamsOptions>>().Get(_id).Streams;
-        Assert.Equal((false, 2), (options.EmitsEagerly, options.StandbyReplicas));
-        Assert.Equal((false, 2), (options.TellsAtOnce, options.StandbyCopies));
     }
 
     [Fact]

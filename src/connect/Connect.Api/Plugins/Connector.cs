@@ -1,4 +1,3 @@
-using System.ComponentModel;
 using Microsoft.Extensions.Logging;
 using Milena.Connect.Api.Databases;
 
@@ -138,13 +137,7 @@ public interface IPluginContext
     /// </summary>
     /// <param name="subject">Such as <c>mode</c>.</param>
     /// <param name="sentence">Null removes the sentence on this subject.</param>
-    void ReportStatus(string subject, string? sentence) => Tell(subject, sentence);
-
-    /// <summary>
-    /// The implementation behind <see cref="ReportStatus"/>. Plug-ins written against 0.3.0 call it directly.
-    /// </summary>
-    [EditorBrowsable(EditorBrowsableState.Never)]
-    void Tell(string subject, string? sentence);
+    void ReportStatus(string subject, string? sentence);
 
     /// <summary>
     /// Like <see cref="ReportStatus"/>, but for a failure that blocks records while the plug-in retries internally.
@@ -155,14 +148,7 @@ public interface IPluginContext
     /// <param name="sentence">
     /// Null when the failure is over. <see cref="ReportStatus"/> with the same subject ends it too.
     /// </param>
-    void ReportFailure(string subject, string? sentence) => TellTrouble(subject, sentence);
-
-    /// <summary>
-    /// The implementation behind <see cref="ReportFailure"/>. Plug-ins and tests written against 0.3.0 call and
-    /// implement it directly.
-    /// </summary>
-    [EditorBrowsable(EditorBrowsableState.Never)]
-    void TellTrouble(string subject, string? sentence) => Tell(subject, sentence);
+    void ReportFailure(string subject, string? sentence) => ReportStatus(subject, sentence);
 
     /// <summary>
     /// Like <see cref="ReportStatus"/>, but for data that is or may be lost, doubled or changed while records keep
@@ -170,7 +156,7 @@ public interface IPluginContext
     /// </summary>
     /// <param name="subject">Such as <c>columns of orders</c>. It has no comma, because users list it.</param>
     /// <param name="sentence">What happens, and how to prevent it. Null withdraws the report.</param>
-    void ReportDataLoss(string subject, string? sentence) => Tell(subject, sentence);
+    void ReportDataLoss(string subject, string? sentence) => ReportStatus(subject, sentence);
 
     /// <summary>
     /// Counts records that a task leaves out by itself because it cannot read or write them. The task's status shows

@@ -24,7 +24,7 @@ internal sealed class PreviewContext(string name, WorkerDependencies dependencie
     /// <summary>Faults when the connector reports a failure; never completes otherwise.</summary>
     public Task Failed => _failed.Task;
 
-    public void Tell(string subject, string? sentence) => dependencies.Tell(name, null, subject, sentence);
+    public void ReportStatus(string subject, string? sentence) => dependencies.Tell(name, null, subject, sentence);
 
     public void ReportDropped(string position, string cause, long count = 1) =>
         dropped.AddDropped(new DropCause(cause, Position: position), count);

@@ -56,7 +56,7 @@ internal sealed class PreviewTask(
                         throw new ConnectException(failure, e);
                     }
 
-                    context.Tell("passed over", failure);
+                    context.ReportStatus("passed over", failure);
                     context.ReportDropped(
                         SourceMap.ToCanonicalText(record.SourceOffset), $"{processing.Stage}: {e.Message}");
                     continue;
@@ -78,7 +78,7 @@ internal sealed class PreviewTask(
             }
             catch (RetriableException e)
             {
-                context.Tell("tries again", e.Message);
+                context.ReportStatus("tries again", e.Message);
                 var pauseTicks = Math.Clamp(e.RetryAfter.Ticks, RetryBackoff.Ticks, TimeSpan.TicksPerDay);
                 await Task.Delay(TimeSpan.FromTicks(pauseTicks), dependencies.Time, cancellation);
             }

@@ -39,7 +39,7 @@ internal sealed class StandbyWatch(TaskRunner task, AdminClient admin, bool isSi
 
             if (reason != shownReason)
             {
-                task.TellTrouble(NoteSubject, reason);
+                task.ReportFailure(NoteSubject, reason);
                 shownReason = reason;
             }
 

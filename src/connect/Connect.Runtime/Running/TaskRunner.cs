@@ -78,10 +78,10 @@ internal abstract partial class TaskRunner : IJob, IPluginContext
     /// </summary>
     protected CancellationToken Abandoned { get; }
 
-    public void Tell(string subject, string? sentence) =>
+    public void ReportStatus(string subject, string? sentence) =>
         Setup.Parts.SetNote(new JobId(Setup.Connector, Setup.Index), subject, sentence, isFailure: false);
 
-    public void TellTrouble(string subject, string? sentence) =>
+    public void ReportFailure(string subject, string? sentence) =>
         Setup.Parts.SetNote(new JobId(Setup.Connector, Setup.Index), subject, sentence, isFailure: true);
 
     public void ReportDataLoss(string subject, string? sentence) =>

@@ -53,10 +53,10 @@ internal sealed partial class ConnectorJob : IJob, IConnectorContext
         }
     }
 
-    public void Tell(string subject, string? sentence) =>
+    public void ReportStatus(string subject, string? sentence) =>
         _dependencies.SetNote(new JobId(_config.Name, Task: null), subject, sentence, isFailure: false);
 
-    public void TellTrouble(string subject, string? sentence) =>
+    public void ReportFailure(string subject, string? sentence) =>
         _dependencies.SetNote(new JobId(_config.Name, Task: null), subject, sentence, isFailure: true);
 
     public void ReportDataLoss(string subject, string? sentence) =>
@@ -119,7 +119,7 @@ internal sealed partial class ConnectorJob : IJob, IConnectorContext
             .Select(warning => warning.Message)
             .ToList();
         warnings.ForEach(warning => IgnoresSetting(Logger, _config.Name, warning));
-        Tell(ConnectorKeys.Subject, warnings.Count == 0 ? null : string.Join(' ', warnings));
+        ReportStatus(ConnectorKeys.Subject, warnings.Count == 0 ? null : string.Join(' ', warnings));
     }
 
     private async Task UpdateTaskConfigsAsync(CancellationToken stopping)

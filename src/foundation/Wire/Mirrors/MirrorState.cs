@@ -1,5 +1,3 @@
-using System.ComponentModel;
-
 namespace Milena.Wire;
 
 /// <summary>The cutover state of a mirrored topic. The numeric values are persisted and sent on the wire.</summary>
@@ -80,10 +78,6 @@ public static class MirrorMarks
 
     /// <summary>How long the cutover waits for the last records, in milliseconds.</summary>
     public const string SwitchTimeout = "switch.patience.ms";
-
-    /// <summary>Another name for <see cref="SwitchTimeout"/>, for programs written against 0.3.0.</summary>
-    [EditorBrowsable(EditorBrowsableState.Never)]
-    public const string Patience = SwitchTimeout;
 
     /// <summary>When the topic began to take writes, in milliseconds since 1970.</summary>
     public const string SwitchedAt = "switch.at.ms";

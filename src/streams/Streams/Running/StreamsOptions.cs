@@ -1,4 +1,3 @@
-using System.ComponentModel;
 using Microsoft.Extensions.Logging;
 using Microsoft.Extensions.Logging.Abstractions;
 using Milena.Client;
@@ -91,10 +90,6 @@ public sealed record StreamsOptions
     /// </summary>
     public bool EmitsEagerly { get; init; } = true;
 
-    /// <summary>Another name for <see cref="EmitsEagerly"/>, for programs written against 0.3.0.</summary>
-    [EditorBrowsable(EditorBrowsableState.Never)]
-    public bool TellsAtOnce { get => EmitsEagerly; init => EmitsEagerly = value; }
-
     /// <summary>
     /// Stores the state that exceeds <see cref="StateMemoryBytes"/>. If null, all state stays in memory.
     /// </summary>
@@ -121,10 +116,6 @@ public sealed record StreamsOptions
     /// Requires at least this many instances plus one, all with the same options, and memory for the copies.
     /// </remarks>
     public int StandbyReplicas { get; init; }
-
-    /// <summary>Another name for <see cref="StandbyReplicas"/>, for programs written against 0.3.0.</summary>
-    [EditorBrowsable(EditorBrowsableState.Never)]
-    public int StandbyCopies { get => StandbyReplicas; init => StandbyReplicas = value; }
 
     /// <summary>
     /// Where this instance runs, such as <c>zone</c> and <c>rack</c> (<c>client.tag.*</c>). Standby copies go to

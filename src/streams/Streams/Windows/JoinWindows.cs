@@ -1,5 +1,3 @@
-using System.ComponentModel;
-
 namespace Milena.Streams;
 
 /// <summary>How far apart in time two records of a join may be.</summary>
@@ -30,10 +28,6 @@ public sealed record JoinWindows
     /// <summary>Whether unmatched records are emitted at once, and again when a partner arrives.</summary>
     public bool EmitsEagerly { get; private init; }
 
-    /// <summary>Another name for <see cref="EmitsEagerly"/>, for programs written against 0.3.0.</summary>
-    [EditorBrowsable(EditorBrowsableState.Never)]
-    public bool TellsAtOnce => EmitsEagerly;
-
     internal long BeforeMs => (long)Before.TotalMilliseconds;
 
     internal long AfterMs => (long)After.TotalMilliseconds;
@@ -51,8 +45,4 @@ public sealed record JoinWindows
     /// versions of Kafka Streams.
     /// </summary>
     public JoinWindows EmitEagerly() => this with { EmitsEagerly = true };
-
-    /// <summary>Another name for <see cref="EmitEagerly"/>, for programs written against 0.3.0.</summary>
-    [EditorBrowsable(EditorBrowsableState.Never)]
-    public JoinWindows TellingAtOnce() => EmitEagerly();
 }

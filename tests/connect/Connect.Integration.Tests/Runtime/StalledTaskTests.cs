@@ -14,7 +14,7 @@ public sealed class StalledTaskTests(ConnectInTest connect) : IClassFixture<Conn
         KeepingSink.Hooks["asks"] = (_, _) => throw new RetriableException("The shop is closed.");
         KeepingSink.Hooks["tells"] = (context, _) =>
         {
-            context.TellTrouble("shop", "The shop is closed.");
+            context.ReportFailure("shop", "The shop is closed.");
             return ValueTask.CompletedTask;
         };
         string[] names = ["asks", "tells"];

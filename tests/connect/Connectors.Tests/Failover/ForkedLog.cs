@@ -79,7 +79,7 @@ internal sealed class ForkedLog(SinkConnector connector, IEnumerable<(string Nam
     public void Seek(SinkPartition partition, long offset) =>
         _seekOffset = IgnoresSeeks ? null : _history.ToLogOffset(offset);
 
-    public void Tell(string subject, string? sentence)
+    public void ReportStatus(string subject, string? sentence)
     {
     }
 

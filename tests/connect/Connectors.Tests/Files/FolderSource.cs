@@ -140,7 +140,7 @@ internal sealed class FolderSource : IConnectorContext, ISourceTaskContext, IAsy
         return records;
     }
 
-    public void Tell(string subject, string? sentence)
+    public void ReportStatus(string subject, string? sentence)
     {
         if (sentence is null)
         {

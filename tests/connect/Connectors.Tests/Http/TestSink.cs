@@ -34,7 +34,7 @@ internal sealed class TestSink(SinkTask task) : ISinkTaskContext, IAsyncDisposab
     public static SinkRecord Record(long offset, object? value, object? key = null, int partition = 0) =>
         new(new RecordOrigin("orders", partition, offset), null, key, null, value);
 
-    public void Tell(string subject, string? sentence) => Reported[subject] = sentence;
+    public void ReportStatus(string subject, string? sentence) => Reported[subject] = sentence;
 
     public void Seek(SinkPartition partition, long offset) => throw new NotSupportedException();
 

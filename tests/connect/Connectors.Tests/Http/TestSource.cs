@@ -25,7 +25,7 @@ internal sealed class TestSource(SourceConnector connector, Dictionary<string, s
 
     public SourceTask Task => _task!;
 
-    public void Tell(string subject, string? sentence)
+    public void ReportStatus(string subject, string? sentence)
     {
         if (sentence is null)
         {

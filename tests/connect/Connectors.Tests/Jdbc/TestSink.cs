@@ -42,7 +42,7 @@ internal sealed class TestSink : ISinkTaskContext, IAsyncDisposable
         return sink;
     }
 
-    public void Tell(string subject, string? sentence) => Reported[subject] = sentence;
+    public void ReportStatus(string subject, string? sentence) => Reported[subject] = sentence;
 
     public void Seek(SinkPartition partition, long offset) => SoughtOffset = offset;
 

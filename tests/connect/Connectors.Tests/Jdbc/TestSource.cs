@@ -39,7 +39,7 @@ internal sealed class TestSource : IConnectorContext, ISourceTaskContext, IAsync
     public static string KeyOf(IReadOnlyDictionary<string, object?> partition) =>
         JsonSerializer.Serialize(partition.OrderBy(pair => pair.Key));
 
-    public void Tell(string subject, string? sentence)
+    public void ReportStatus(string subject, string? sentence)
     {
         if (sentence is null)
         {

@@ -36,7 +36,7 @@ internal sealed class RunningSink : IConnectorContext, ISinkTaskContext, IAsyncD
         return sink;
     }
 
-    public void Tell(string subject, string? sentence) => Reported[subject] = sentence;
+    public void ReportStatus(string subject, string? sentence) => Reported[subject] = sentence;
 
     public void Seek(SinkPartition partition, long offset) =>
         throw new InvalidOperationException("No sink of these seeks.");

@@ -32,7 +32,7 @@ internal sealed class RunningSource(Func<SourceConnector> create, params (string
     /// <summary>Whether records are marked as delivered only when the test calls <see cref="ArriveAsync"/>.</summary>
     public bool HoldsBack { get; init; }
 
-    public void Tell(string subject, string? sentence)
+    public void ReportStatus(string subject, string? sentence)
     {
         if (sentence is null)
         {

@@ -66,7 +66,7 @@ internal sealed class TestSink : ISinkTaskContext, IAsyncDisposable
         return sink;
     }
 
-    public void Tell(string subject, string? sentence)
+    public void ReportStatus(string subject, string? sentence)
     {
         Reported[subject] = sentence;
         Changes.Notify();

@@ -34,7 +34,7 @@ internal sealed class TestSource(TestStore store, params (string Name, string? V
 
     public static long IdOf(SourceRecord record) => (long)((IReadOnlyDictionary<object, object?>)record.Value!)["id"]!;
 
-    public void Tell(string subject, string? sentence) => Reported[subject] = sentence;
+    public void ReportStatus(string subject, string? sentence) => Reported[subject] = sentence;
 
     public void ReportDropped(string position, string cause, long count = 1) =>
         Dropped.Enqueue((position, cause, count));

@@ -234,7 +234,7 @@ internal sealed class PluginContext : ISourceTaskContext, ISinkTaskContext
     /// <summary>The latest status message that the task reported.</summary>
     public string LastMessage { get; private set; } = "";
 
-    public void Tell(string subject, string? sentence) => LastMessage = sentence ?? LastMessage;
+    public void ReportStatus(string subject, string? sentence) => LastMessage = sentence ?? LastMessage;
 
     public ValueTask<IReadOnlyDictionary<string, object?>?> FindOffsetAsync(
         IReadOnlyDictionary<string, object?> partition, CancellationToken cancellation) => default;
