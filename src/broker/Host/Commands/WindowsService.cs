@@ -8,7 +8,7 @@ using Milena.Host.Modules;
 namespace Milena.Host.Commands;
 
 /// <summary>
-/// Runs a node for the service manager of Windows, which tells it when to stop. <c>deploy/windows-service.ps1</c>
+/// Runs a node for Windows' service manager, which tells it when to stop. <c>deploy/scripts/windows-service.ps1</c>
 /// installs it.
 /// </summary>
 /// <remarks>

@@ -1,3 +1,0 @@
-# Releases have documented this path. The name is that of the included file, so both use the same volumes.
-name: deploy
-include: [compose/compose.yaml]
