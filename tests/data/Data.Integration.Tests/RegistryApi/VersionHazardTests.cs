@@ -35,7 +35,7 @@ public sealed class VersionHazardTests(MilenaFixture milena) : IClassFixture<Mil
 
         Assert.Contains("lacks the tag of the field 'User.phone'", refused.AssertError(42210));
         Assert.Equal(200, (await registry.PostAsync(Users, CreateUser("PII", "CALL", ["PII", "CALL"]))).Status);
-        Assert.Equal(200, (await registry.PostAsync(Users, CreateUser("PII", "CALL", ["PII"]))).Status);
+        (await registry.PostAsync(Users, CreateUser("PII", "CALL", ["PII"]))).AssertError(42210);
         Assert.Equal(200, (await registry.PostAsync(Users, CreateUser("A", "A", ["A"]))).Status);
         Assert.Equal(200, (await registry.PostAsync($"{Users}?force=true", CreateUser("A", "B", ["A"]))).Status);
     }
