@@ -14,6 +14,10 @@ namespace Milena.Broker;
 public sealed class RequestDispatcher : IRequestDispatcher
 {
     private readonly IApiHandler?[] _handlers = new IApiHandler?[ApiCatalog.KeyCount];
+
+    /// <summary>By API key, whether a request waits while the audit's spool is full. All false without auditing.</summary>
+    private readonly bool[] _waitsForAudit = new bool[ApiCatalog.KeyCount];
+
     private readonly IAuthorizer _authorizer;
     private readonly RequestQuotas? _quotas;
     private readonly AuditTrail? _audit;
@@ -36,6 +40,7 @@ public sealed class RequestDispatcher : IRequestDispatcher
         foreach (var handler in handlers)
         {
             _handlers[(short)handler.Key] = handler;
+            _waitsForAudit[(short)handler.Key] = audit is not null && IsManagement(handler);
         }
     }
 
@@ -71,7 +76,39 @@ public sealed class RequestDispatcher : IRequestDispatcher
             or ApiKey.ReadKey
             or ApiKey.RestoreRecords;
 
-    public ValueTask<IResponseMessage?> DispatchAsync(RequestContext context, IRequestMessage request)
+    public ValueTask<IResponseMessage?> DispatchAsync(RequestContext context, IRequestMessage request) =>
+        _waitsForAudit[context.ApiKey] && _audit!.IsFull
+            ? WaitForAuditAndHandleAsync(context, request)
+            : HandleAsync(context, request);
+
+    public IResponseMessage UnsupportedApiVersions()
+    {
+        var api = ApiCatalog.Find((short)ApiKey.ApiVersions)!;
+        return new ApiVersionsResponse
+        {
+            ErrorCode = ErrorCode.UnsupportedVersion,
+            ApiKeys = [new() { ApiKey = api.Key, MinVersion = api.MinVersion, MaxVersion = api.MaxVersion }],
+        };
+    }
+
+    /// <summary>Requests that may overlap are left out, because a wait would change their order.</summary>
+    private bool IsManagement(IApiHandler handler) =>
+        handler.Permissions is [var first, ..]
+        && AuditTrail.IsManagement(first.Operation)
+        && !MayOverlap((short)handler.Key, (short)handler.Key);
+
+    private async ValueTask<IResponseMessage?> WaitForAuditAndHandleAsync(RequestContext context, IRequestMessage request)
+    {
+        if (!await _audit!.WaitForRoomAsync(context.Connection.Principal, context.Connection.Host, _authorizer))
+        {
+            // Not every response has an error code that means "try again".
+            throw new CloseConnectionException($"{(ApiKey)context.ApiKey} is refused: {AuditTrail.FullReason}");
+        }
+
+        return await HandleAsync(context, request);
+    }
+
+    private ValueTask<IResponseMessage?> HandleAsync(RequestContext context, IRequestMessage request)
     {
         var handler = FindHandler(context.ApiKey)!;
         context.Authorizer = _authorizer;
@@ -94,16 +131,6 @@ public sealed class RequestDispatcher : IRequestDispatcher
         }
 
         return RequestTimes.Measure(context, handler.HandleAsync(context, request));
-    }
-
-    public IResponseMessage UnsupportedApiVersions()
-    {
-        var api = ApiCatalog.Find((short)ApiKey.ApiVersions)!;
-        return new ApiVersionsResponse
-        {
-            ErrorCode = ErrorCode.UnsupportedVersion,
-            ApiKeys = [new() { ApiKey = api.Key, MinVersion = api.MinVersion, MaxVersion = api.MaxVersion }],
-        };
     }
 
     private static ApiInfo DescribeApi(IApiHandler handler)

@@ -160,6 +160,11 @@ public static class HttpAccess
         }
 
         var requiredOperation = api.NeedsClusterRights ? GetClusterOperation(route, context.Request.Method) : null;
+        if (IsManagement(context.Request.Method, requiredOperation) && security.Audit is { IsFull: true } fullAudit)
+        {
+            await WaitForAuditAsync(fullAudit, caller);
+        }
+
         if (requiredOperation is { } operation)
         {
             Require(caller, operation, Resource.Cluster);
@@ -181,6 +186,18 @@ public static class HttpAccess
         { IsIPv4MappedToIPv6: true } => address.MapToIPv4().ToString(),
         _ => address.ToString(),
     };
+
+    /// <summary>Records travel by GET and POST. A POST that changes topics waits at the broker instead.</summary>
+    private static bool IsManagement(string method, Operation? requiredOperation) =>
+        requiredOperation == Operation.Alter || HttpMethods.IsPut(method) || HttpMethods.IsDelete(method);
+
+    private static async Task WaitForAuditAsync(AuditTrail audit, HttpCaller caller)
+    {
+        if (!await audit.WaitForRoomAsync(caller.Principal, caller.Host, caller.Authorizer))
+        {
+            throw new RejectedException(StatusCodes.Status503ServiceUnavailable, $"Try again: {AuditTrail.FullReason}.");
+        }
+    }
 
     /// <returns>Null for a route that checks permissions itself.</returns>
     private static Operation? GetClusterOperation(EndpointMetadataCollection? route, string method)

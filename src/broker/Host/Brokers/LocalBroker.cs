@@ -373,9 +373,8 @@ public sealed class LocalBroker : IClusterAccess, IOwnBroker
     }
 
     /// <summary>A separate method, so that the client assembly is loaded only if auditing is on.</summary>
-    private AuditService CreateAudit(AuditTrail audit, NodeContext node, KafkaPortsService ports) =>
-        new(audit, () => ClusterId, () =>
-            node.CreateClient(AuditTrail.Writer.Name), ports.CloseClientConnectionsAsync, node.Time, node.Log);
+    private static AuditService CreateAudit(AuditTrail audit, NodeContext node, KafkaPortsService ports) =>
+        AuditService.Create(audit, node, after: KafkaListenersService.ServiceName, ports.CloseClientConnectionsAsync);
 
     /// <summary>Used without the schema module. Rejects all records for topics that require a schema.</summary>
     private sealed class NoRecordSchemas : IRecordSchemas

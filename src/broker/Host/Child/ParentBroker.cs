@@ -89,7 +89,7 @@ internal sealed class ParentBroker : IClusterAccess, IOwnBroker, INodeService
 
         if (_audit is not null)
         {
-            yield return AuditService.CreateWithoutListeners(_audit, node, after: Name);
+            yield return AuditService.Create(_audit, node, after: Name);
         }
     }
 

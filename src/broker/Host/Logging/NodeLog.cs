@@ -50,11 +50,6 @@ internal static partial class NodeLog
         Message = "Events for the audit wait, because the topic {Topic} cannot be written: {Reason}")]
     public static partial void AuditWaits(ILogger log, string topic, string reason);
 
-    [LoggerMessage(
-        Level = LogLevel.Warning,
-        Message = "Events for the audit are lost: {Count} since the last line about them. {Reason}")]
-    public static partial void AuditDropped(ILogger log, long count, string reason);
-
     [LoggerMessage(Level = LogLevel.Warning, Message = "TLS between nodes: {Text}")]
     public static partial void ClusterTls(ILogger log, string text);
 

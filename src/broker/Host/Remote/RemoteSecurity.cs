@@ -66,7 +66,7 @@ internal sealed partial class RemoteSecurity
 
         if (_audit is not null)
         {
-            yield return AuditService.CreateWithoutListeners(_audit, node, cluster);
+            yield return AuditService.Create(_audit, node, cluster);
         }
     }
 

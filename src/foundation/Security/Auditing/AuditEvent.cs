@@ -13,6 +13,12 @@ public abstract record AuditEvent(DateTimeOffset Time, string Method, string Hos
 
     public string Method { get; } = Truncate(Method)!;
 
+    /// <summary>How many occurrences the event stands for. The first was at <see cref="Time"/>.</summary>
+    public long Count { get; init; } = 1;
+
+    /// <summary>The time of the last occurrence; null if there was only one.</summary>
+    public DateTimeOffset? LastTime { get; init; }
+
     /// <summary>An authorization decision: a client was allowed or denied an operation.</summary>
     public sealed record Decision(
         DateTimeOffset Time,

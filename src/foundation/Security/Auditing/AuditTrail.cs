@@ -20,21 +20,56 @@ public enum AuditedKinds
     Consume = 4,
 }
 
-/// <summary>Queues audit events until the node has written them to a topic. Thread-safe.</summary>
-/// <remarks>Never delays a request: if the queue is full, the event is counted and dropped.</remarks>
+/// <summary>Queues audit events for the node's spool, and bounds the backlog without dropping any. Thread-safe.</summary>
+/// <remarks>
+/// The backlog is what waits here and in the spool. Failed logins, denials, reads and writes cannot be delayed, so
+/// their repeats are counted. They stop adding to the backlog far below <see cref="FullBytes"/>, and so never delay a
+/// management request.
+/// </remarks>
 /// <param name="topic">
 /// The topic for the events. Writes to it are not audited, or each event would cause another.
 /// </param>
 public sealed class AuditTrail(string topic, AuditedKinds kinds, TimeProvider time)
 {
-    public const int MaxWaiting = 10_000;
+    /// <summary>From this backlog on, a window does not end, so that repeats are only counted.</summary>
+    public const long LongWindowBytes = 32 << 20;
+
+    /// <summary>From this backlog on, management requests wait.</summary>
+    public const long FullBytes = 256 << 20;
+
+    /// <summary>From this backlog on, the repeats of management events are counted too.</summary>
+    public const long MaxBytes = 320 << 20;
 
     /// <summary>The method name of a login on a Kafka listener.</summary>
     public const string KafkaLogin = "kafka.Authentication";
 
-    private readonly Channel<AuditEvent> _queue = Channel.CreateBounded<AuditEvent>(
-        new BoundedChannelOptions(MaxWaiting) { SingleReader = true });
-    private long _dropped;
+    /// <summary>Why a request is refused after <see cref="WaitForRoomAsync"/>.</summary>
+    public const string FullReason = "this node's audit spool is full, because the audit topic cannot be written";
+
+    /// <summary>The estimated size of an event that is not yet in the spool.</summary>
+    private const int QueuedEventBytes = 1024;
+
+    private readonly Channel<AuditEvent> _queue = Channel.CreateUnbounded<AuditEvent>();
+    private readonly Lock _gate = new();
+
+    // Each kind has its own limits, so that a flood of one kind takes no names from another.
+    private readonly RepeatCounter _failedLogins = new(maxEvents: 1_000, maxEventsOfClient: 100);
+    private readonly RepeatCounter _denials = new(maxEvents: 1_000, maxEventsOfClient: 100);
+    private readonly RepeatCounter _readsAndWrites = new(maxEvents: 20_000, maxEventsOfClient: 5_000);
+    private readonly RepeatCounter _changes = new(maxEvents: 1_000, maxEventsOfClient: 100);
+
+    private long _spooledBytes;
+
+    /// <summary>Completes when the spool is no longer full; null if no request has waited for that.</summary>
+    private TaskCompletionSource? _room;
+
+    /// <summary>How often the owner calls <see cref="EndWindow"/>.</summary>
+    public static TimeSpan Window { get; } = TimeSpan.FromMinutes(1);
+
+    /// <summary>
+    /// How long a management request waits. It must not run long after its client has given up on it.
+    /// </summary>
+    public static TimeSpan MaxDelay { get; } = TimeSpan.FromSeconds(5);
 
     /// <summary>The service that writes the events.</summary>
     public static Principal Writer { get; } = Principal.Service("audit");
@@ -42,6 +77,16 @@ public sealed class AuditTrail(string topic, AuditedKinds kinds, TimeProvider ti
     public string Topic => topic;
 
     public ChannelReader<AuditEvent> Waiting => _queue.Reader;
+
+    public DateTimeOffset Now => time.GetUtcNow();
+
+    /// <summary>Whether a management request must call <see cref="WaitForRoomAsync"/> first.</summary>
+    public bool IsFull => kinds.HasFlag(AuditedKinds.Management) && BacklogBytes >= FullBytes;
+
+    private long BacklogBytes => Volatile.Read(ref _spooledBytes) + ((long)_queue.Reader.Count * QueuedEventBytes);
+
+    public static bool IsManagement(Operation operation) =>
+        operation is Operation.Create or Operation.Delete or Operation.Alter or Operation.AlterConfigs;
 
     /// <summary>Whether a decision is audited. Call it before building the event.</summary>
     public bool Wants(Principal principal, Operation operation, Resource resource, bool isGranted)
@@ -71,30 +116,94 @@ public sealed class AuditTrail(string topic, AuditedKinds kinds, TimeProvider ti
     /// <summary>Queues a decision that <see cref="Wants"/> accepted, or a failed login.</summary>
     public void Add(AuditEvent happened)
     {
-        // Rejections may fill only half of the queue, because one request can cause thousands. The rest is kept for
-        // granted operations.
-        var isRejection = happened is not AuditEvent.Decision { IsGranted: true };
-        var exceedsRejectionLimit = isRejection && _queue.Reader.Count >= MaxWaiting / 2;
-        if (exceedsRejectionLimit || !_queue.Writer.TryWrite(happened))
+        lock (_gate)
         {
-            Drop(1);
+            var recorded = FindRepeatCounter(happened) is { } counter ? counter.Add(happened) : happened;
+            if (recorded is not null)
+            {
+                _queue.Writer.TryWrite(recorded);
+            }
         }
     }
 
-    public DateTimeOffset Now => time.GetUtcNow();
+    /// <summary>Delays a management request while the spool is full, for at most <see cref="MaxDelay"/>.</summary>
+    /// <returns>
+    /// Whether the request may run. That of an administrator always may, because almost any change can be the one that
+    /// repairs the topic: an election, a setting, a deletion that frees a disk.
+    /// </returns>
+    public async Task<bool> WaitForRoomAsync(Principal principal, string host, IAuthorizer authorizer)
+    {
+        Task room;
+        lock (_gate)
+        {
+            if (!IsFull || principal == Writer)
+            {
+                return true;
+            }
 
-    /// <summary>How many events were lost since the node began.</summary>
-    public long Dropped => Interlocked.Read(ref _dropped);
+            _room ??= new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
+            room = _room.Task;
+        }
 
-    /// <summary>Counts events that are lost.</summary>
-    public void Drop(long count) => Interlocked.Add(ref _dropped, count);
+        await room.WaitAsync(MaxDelay, time).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        return room.IsCompleted
+            || authorizer.IsAllowed(principal, host, Operation.Alter, Resource.Cluster)
+            || authorizer.IsAllowed(principal, host, Operation.AlterConfigs, Resource.Topic(topic));
+    }
 
-    /// <summary>Stops accepting events. Events that are already queued can still be read.</summary>
-    public void End() => _queue.Writer.TryComplete();
+    /// <summary>Takes the spool's new size.</summary>
+    public void SetSpooledBytes(long bytes)
+    {
+        lock (_gate)
+        {
+            Volatile.Write(ref _spooledBytes, bytes);
+            if (!IsFull)
+            {
+                _room?.SetResult();
+                _room = null;
+            }
+        }
+    }
+
+    /// <summary>Queues the counted repeats, unless the backlog has reached <see cref="LongWindowBytes"/>.</summary>
+    public void EndWindow()
+    {
+        if (BacklogBytes < LongWindowBytes)
+        {
+            QueueRepeats();
+        }
+    }
+
+    /// <summary>Queues the counted repeats, and stops accepting events. The queued ones can still be read.</summary>
+    public void End()
+    {
+        QueueRepeats();
+        _queue.Writer.TryComplete();
+    }
+
+    private void QueueRepeats()
+    {
+        lock (_gate)
+        {
+            foreach (var counter in new[] { _changes, _denials, _failedLogins, _readsAndWrites })
+            {
+                counter.EndWindow().ForEach(repeats => _queue.Writer.TryWrite(repeats));
+            }
+        }
+    }
+
+    /// <returns>Null for an event that is recorded by itself.</returns>
+    private RepeatCounter? FindRepeatCounter(AuditEvent happened) => happened switch
+    {
+        AuditEvent.FailedLogin => _failedLogins,
+        AuditEvent.Decision { IsGranted: false } => _denials,
+        AuditEvent.Decision decision when !IsManagement(decision.Operation) => _readsAndWrites,
+        _ => BacklogBytes >= MaxBytes ? _changes : null,
+    };
 
     private static AuditedKinds GetAuditedKind(Operation operation, ResourceType type) => operation switch
     {
-        Operation.Create or Operation.Delete or Operation.Alter or Operation.AlterConfigs => AuditedKinds.Management,
+        _ when IsManagement(operation) => AuditedKinds.Management,
         Operation.Write when type == ResourceType.Topic => AuditedKinds.Produce,
         Operation.Read when type == ResourceType.Topic => AuditedKinds.Consume,
         _ => AuditedKinds.None,

@@ -26,8 +26,8 @@ public sealed class CloudEvents(string clusterId)
 
     private readonly string _source = $"crn:///kafka={clusterId}";
 
-    /// <param name="dropped">How many events before this one were lost.</param>
-    public byte[] Write(AuditEvent happened, long dropped)
+    /// <returns>One line of UTF-8, without a line break.</returns>
+    public byte[] Write(AuditEvent happened)
     {
         using var stream = new MemoryStream();
         using (var json = new Utf8JsonWriter(stream, WriterOptions))
@@ -42,9 +42,7 @@ public sealed class CloudEvents(string clusterId)
             json.WriteString("source", _source);
             json.WriteString("type", TypePrefix + type);
             json.WriteString("subject", subject);
-            json.WriteString(
-                "time",
-                happened.Time.UtcDateTime.ToString("yyyy-MM-dd'T'HH:mm:ss.fff'Z'", CultureInfo.InvariantCulture));
+            json.WriteString("time", FormatTime(happened.Time));
             json.WriteString("datacontenttype", "application/json");
             json.WriteStartObject("data");
             json.WriteString("serviceName", _source);
@@ -66,9 +64,10 @@ public sealed class CloudEvents(string clusterId)
             json.WriteEndObject();
             json.WriteEndArray();
             json.WriteEndObject();
-            if (dropped > 0)
+            if (happened.LastTime is { } lastTime)
             {
-                json.WriteNumber("droppedEvents", dropped);
+                json.WriteNumber("count", happened.Count);
+                json.WriteString("lastTime", FormatTime(lastTime));
             }
 
             json.WriteEndObject();
@@ -77,6 +76,9 @@ public sealed class CloudEvents(string clusterId)
 
         return stream.ToArray();
     }
+
+    private static string FormatTime(DateTimeOffset time) =>
+        time.UtcDateTime.ToString("yyyy-MM-dd'T'HH:mm:ss.fff'Z'", CultureInfo.InvariantCulture);
 
     private static void WriteDecision(Utf8JsonWriter json, AuditEvent.Decision decision)
     {

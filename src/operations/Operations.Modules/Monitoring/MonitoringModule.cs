@@ -18,13 +18,9 @@ public sealed class MonitoringModule : NodeModule
         var settings = node.Configuration.SettingsOf<AlertSettings>();
         if (node is { Broker: null, OwnBroker: not null })
         {
-            AddToChild(node, settings);
+            // The parent reports and sends the alerts. The child needs them only for its console.
+            node.Add(new AlertsService(settings with { Webhook = null }, node, node.Time, node.Log));
             return;
-        }
-
-        if (node.Http.Security?.Audit is { } audit)
-        {
-            node.Add(new LossyLog("audit log", () => audit.Dropped));
         }
 
         var work = node.Add(new WorkService(node));
@@ -52,17 +48,6 @@ public sealed class MonitoringModule : NodeModule
         {
             AddMetrics(node, broker, alerts);
         }
-    }
-
-    /// <summary>The parent reports and sends the alerts. The child needs them only for its console.</summary>
-    private static void AddToChild(NodeContext node, AlertSettings settings)
-    {
-        if (node.Http.Security?.Audit is { } audit)
-        {
-            node.Add(new LossyLog("services' audit log", () => audit.Dropped));
-        }
-
-        node.Add(new AlertsService(settings with { Webhook = null }, node, node.Time, node.Log));
     }
 
     private static void AddMetrics(NodeContext node, LocalBroker broker, AlertsService alerts)

@@ -1,9 +1,9 @@
 namespace Milena.Operations.Diagnostics;
 
-/// <summary>Finds nodes that have lately lost audit events or entries of SQL's processing log.</summary>
+/// <summary>Finds nodes that have lately lost entries of SQL's processing log.</summary>
 internal sealed class LostLogEntries : ICheck
 {
-    private const string Remedy = "Read the reason in its log: the topic takes no records, or a client or query causes "
+    private const string Remedy = "Read the reason in its log: the topic takes no records, or a query causes "
         + "too many. To see whether a topic is the cause: milena topic list --unhealthy";
 
     public IEnumerable<Finding> Check(Facts facts) => CheckThisNode(facts).Concat(CheckBrokers(facts));

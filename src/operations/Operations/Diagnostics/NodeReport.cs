@@ -92,7 +92,7 @@ public sealed record NodeReport
     /// <summary>Whether the node could run its services in a child process, and no setting decides on that.</summary>
     public bool LacksChildProcess { get; init; }
 
-    /// <summary>For each log that has lately lost entries, such as the audit log, its total of losses.</summary>
+    /// <summary>For each log that has lately lost entries, such as the processing log, its total of losses.</summary>
     public IReadOnlyDictionary<string, long> LostLogEntries { get; init; } = new Dictionary<string, long>();
 
     /// <summary>

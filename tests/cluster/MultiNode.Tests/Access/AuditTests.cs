@@ -6,6 +6,7 @@ using Milena.Client;
 using Milena.Connect.Modules;
 using Milena.Data.Modules;
 using Milena.Host;
+using Milena.Host.Configuration;
 using Milena.Host.Services;
 using Milena.Node;
 using Milena.Security;
@@ -21,8 +22,13 @@ public sealed class AuditTests : IDisposable
     private const string Topic = "who-did-what";
 
     private readonly TestCertificates _certificates = new();
+    private readonly DirectoryInfo _data = Directory.CreateTempSubdirectory("milena-audit-");
 
-    public void Dispose() => _certificates.Dispose();
+    public void Dispose()
+    {
+        _certificates.Dispose();
+        _data.Delete(recursive: true);
+    }
 
     [Fact]
     public async Task The_audit_topic_records_changes_denials_and_failed_logins_but_not_its_own_traffic()
@@ -114,7 +120,7 @@ public sealed class AuditTests : IDisposable
     }
 
     [Fact]
-    public async Task Audit_events_are_queued_until_writing_is_allowed_and_are_flushed_on_stop()
+    public async Task Events_wait_on_the_disk_and_are_written_in_order_after_a_restart()
     {
         await using var cluster = new InProcessCluster(1) { Modules = NodeModules.All };
         var node = await cluster.StartAsync(1, join: "", more:
@@ -127,53 +133,116 @@ public sealed class AuditTests : IDisposable
         await using var client = node.CreateClient();
         await client.Admin.CreateTopicAsync(Topic);
         // Once the topic has an ACL, every operation without an ACL is denied, so the audit service cannot write.
-        await client.Admin.CreateAclsAsync([Rule(AclOperation.Read)]);
-        var time = new PausingClock();
+        await client.Admin.CreateAclsAsync([Rule(AclOperation.Read), Rule(AclOperation.AlterConfigs)]);
+        const int Events = 12_000;
         using var logs = new CapturedLogs();
-        var trail = new AuditTrail(Topic, AuditedKinds.Management, time);
-        var service =
-            new AuditService(trail, () => "cluster", () => node.CreateClient(), () => Task.CompletedTask, time, logs);
-        await service.StartAsync(default);
-        AddDenial("first");
-        await time.NextPauseAsync();
-        Assert.Contains(logs.Messages, line => line.Contains("wait", StringComparison.Ordinal));
-        // Denials may fill only half of the queue. Add three more than fit.
-        const int capacity = AuditTrail.MaxWaiting / 2;
-        for (var number = 0; number < capacity + 3; number++)
+        var time = new PausingClock();
+        var (trail, service) = await StartServiceAsync(_data.FullName, NodePart.Child);
+        for (var number = 0; number < Events; number++)
         {
-            AddDenial($"{number}");
+            AddDeletion($"{number}");
         }
 
+        Assert.Equal(AuditTrail.Window, await time.NextPauseAsync());
+        await time.NextPauseAsync();
+        Assert.Contains(logs.Messages, line => line.Contains("wait", StringComparison.Ordinal));
+        await service.KillAsync().InTime();
+
+        // The topic now rejects every event, which must not lose them either.
+        await client.Admin.AlterConfigAsync(ConfigResource.Topic(Topic), "max.message.bytes", "100");
         await client.Admin.CreateAclsAsync([Rule(AclOperation.Write)]);
-        await node.WhenAsync(image => image.Access.Rules.Count == 2);
+        await node.WhenAsync(image => image.Access.Rules.Count == 3);
+        time = new PausingClock();
+        (trail, service) = await StartServiceAsync(_data.FullName, NodePart.Whole);
+        AddDeletion("after the restart");
+        await time.NextPauseAsync();
+        await time.NextPauseAsync();
+        await client.Admin.AlterConfigAsync(ConfigResource.Topic(Topic), "max.message.bytes", "1000000");
 
         // Stopping ends the retry backoff. The test clock does not advance, so the final flush cannot time out.
         await service.StopAsync().InTime();
+        Assert.Empty(_data.EnumerateFiles("*", SearchOption.AllDirectories));
 
-        Assert.Contains(
-            "lost: 3 ",
-            Assert.Single(
-                logs.Messages, line => line.Contains($"{Topic} could not be written: ", StringComparison.Ordinal)),
-            StringComparison.Ordinal);
-        using var timeout = new CancellationTokenSource(Wait.Timeout);
-        var names = new List<string?>();
-        await foreach (var record in client.ConsumeAsync<string, string>(
-            Topic, group: "auditors", cancellation: timeout.Token))
+        // A file in the place of the data directory stands for a failed disk.
+        var failedDisk = Path.Combine(_data.FullName, "file");
+        await File.WriteAllTextAsync(failedDisk, "");
+        (trail, service) = await StartServiceAsync(failedDisk, NodePart.Whole);
+        AddDeletion("without a disk");
+        await service.StopAsync().InTime();
+
+        var names = await client.ConsumeAsync<string, string>(Topic, group: "auditors", cancellation: Wait.Token())
+            .Select(record => (string?)JsonNode.Parse(record.Value!)!["data"]!["authorizationInfo"]!["resourceName"])
+            .TakeWhile(name => name != "without a disk")
+            .ToListAsync();
+        Assert.Equal([.. Enumerable.Range(0, Events).Select(number => $"{number}"), "after the restart"], names);
+
+        async Task<(AuditTrail, AuditService)> StartServiceAsync(string directory, NodePart part)
         {
-            names.Add((string?)JsonNode.Parse(record.Value!)!["data"]!["authorizationInfo"]!["resourceName"]);
-            if (names.Count == capacity + 1)
-            {
-                break;
-            }
+            var newTrail = new AuditTrail(Topic, AuditedKinds.Management, time);
+            var newService = new AuditService(
+                newTrail,
+                () => new AuditSpool(newTrail, directory, "cluster", part, logs),
+                () => node.CreateClient(),
+                () => Task.CompletedTask,
+                time,
+                logs);
+            await newService.StartAsync(default);
+            return (newTrail, newService);
         }
 
-        Assert.Equal(["first", .. Enumerable.Range(0, capacity).Select(number => $"{number}")], names);
-
-        void AddDenial(string topic) =>
+        void AddDeletion(string topic) =>
             trail.Add(
                 new AuditEvent.Decision(
                     trail.Now, "kafka.DeleteTopics", Principal.User("alice"), "10.0.0.1", Operation.Delete,
-                    Resource.Topic(topic), IsGranted: false));
+                    Resource.Topic(topic), IsGranted: true));
+    }
+
+    [SkippableFact]
+    public async Task A_full_spool_stops_the_changes_of_users_until_an_administrator_repairs_the_topic()
+    {
+        Skip.IfNot(TestProfile.IsNightly, "It starts a node, and waits for the delay of several requests.");
+        await using var cluster = new InProcessCluster(1) { Modules = NodeModules.All };
+        var node = await cluster.StartAsync(1, join: "", more:
+        [
+            "--registry-listen", "127.0.0.1:0",
+            "--set", $"milena.audit.topic={Topic}",
+            "--set", "authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer",
+            "--set", "super.users=User:ANONYMOUS",
+        ]);
+        await using var administrator = node.CreateClient();
+        await using var user = node.Context.CreateClient("application");
+        await administrator.Admin.CreateTopicAsync("orders");
+        await administrator.Admin.SetScramPasswordAsync("alice", "a secret");
+        await administrator.Admin.CreateAclsAsync(
+            [new AclRule(AclResourceType.Topic, "orders", "Service:application", AclOperation.All)]);
+        await node.WhenAsync(image => image.FindTopic(Topic) is not null);
+        await administrator.Admin.AlterConfigAsync(ConfigResource.Topic(Topic), "max.message.bytes", "100");
+
+        // Names that JSON escapes make each event about 30 kB.
+        var trail = node.Context.Http.Security!.Audit!;
+        var change = new AuditEvent.Decision(
+            trail.Now, "kafka.CreateAcls", Principal.Anonymous, "10.0.0.1", Operation.Alter, Resource.Cluster, true)
+        {
+            About = [.. Enumerable.Repeat(new string('\u0001', 256), 20)],
+        };
+        for (var bytes = 0L; bytes < AuditTrail.FullBytes; bytes += 30_000)
+        {
+            trail.Add(change);
+        }
+
+        await Wait.UntilAsync(() => Task.FromResult(trail.IsFull));
+        await user.SendAsync("orders", "key", "2 apples");
+        var deletion = user.Admin.DeleteTopicAsync("orders");
+        using var http = new HttpClient { Timeout = Wait.Timeout };
+        var status = await SendAndGetStatusAsync(
+            http, node.AddressOf(RegistryModule.Port)!, HttpMethod.Delete, "/subjects/orders-value", "alice:a secret");
+        Assert.Equal(HttpStatusCode.ServiceUnavailable, status);
+        await Assert.ThrowsAsync<ClientException>(() => deletion);
+        Assert.NotNull(node.Metadata.Current.FindTopic("orders"));
+
+        await administrator.Admin.AlterConfigAsync(ConfigResource.Topic(Topic), "max.message.bytes", "1000000");
+        await Wait.UntilAsync(() => Task.FromResult(!trail.IsFull));
+        await user.Admin.DeleteTopicAsync("orders");
     }
 
     [Fact]

@@ -17,34 +17,28 @@ public sealed class ServiceReportTests
     {
         var time = new FakeTimeProvider();
         var count = 0L;
-        var losses = new RecentLosses(() => [new LossyLog("audit log", () => count)], time);
+        var losses = new RecentLosses(() => [new LossyLog("processing log", () => count)], time);
         Assert.Empty(losses.Find());
 
         count = 3;
         time.Advance(TimeSpan.FromDays(1));
-        Assert.Equal(3, losses.Find()["audit log"]);
+        Assert.Equal(3, losses.Find()["processing log"]);
         time.Advance(DropReport.Window);
         Assert.Empty(losses.Find());
 
         count = 4;
-        Assert.Equal(4, losses.Find()["audit log"]);
+        Assert.Equal(4, losses.Find()["processing log"]);
     }
 
     [SkippableFact]
     [FollowsAdvice(typeof(LostLogEntries))]
-    public async Task Lost_entries_of_both_logs_raise_alerts()
+    public async Task Lost_entries_of_the_processing_log_raise_an_alert()
     {
         Skip.IfNot(TestProfile.IsNightly, NightlyOnlyReason);
         using var node = new NodeProcess();
-        var commands = new NodeCommands(node) { Login = "root:secret@" };
+        var commands = new NodeCommands(node);
         commands.AddServices();
-        string[] settings =
-        [
-            "--set", "milena.audit.topic=audit", "--set", "ksql.logging.processing.topic.name=errors",
-            "--set", "authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer",
-            "--set", "allow.everyone.if.no.acl.found=true",
-            "--set", "sasl.jaas.config=PlainLoginModule required user_root=secret;",
-        ];
+        string[] settings = ["--set", "ksql.logging.processing.topic.name=errors"];
         node.Start(settings);
         await using var alerts = new AlertWatch(node.Address);
         await using var client = MilenaClient.Connect(node.Address);
@@ -58,12 +52,6 @@ public sealed class ServiceReportTests
         await client.SendAsync<string, string>("orders", null, "no JSON");
         var finding = await alerts.WaitForAlertAsync<LostLogEntries>("processing log");
         await commands.SucceedAsync(NodeCommands.ExtractCommand(finding));
-
-        // A client causes more denials at once than may wait.
-        await client.Admin.CreateAclsAsync(
-            [new(AclResourceType.Topic, "closed", "User:ada", AclOperation.All, Pattern: AclPattern.Prefixed)]);
-        await client.Admin.DescribeTopicsAsync(Enumerable.Range(0, 30_000).Select(number => $"closed-{number}"));
-        await alerts.WaitForAlertAsync<LostLogEntries>("audit log");
 
         // A restart spares the test the quarter of an hour after which the alerts end.
         node.Stop();

@@ -8,11 +8,11 @@ public sealed class SilentLossTests
     [Fact]
     public void A_node_without_a_broker_reports_its_lost_log_entries()
     {
-        var facts = new Facts { LostLogEntries = new Dictionary<string, long> { ["audit log"] = 3 } };
+        var facts = new Facts { LostLogEntries = new Dictionary<string, long> { ["processing log"] = 3 } };
 
         var finding = Assert.Single(Checks.Check(facts));
 
-        Assert.Equal("This node has lost entries of the audit log, 3 since its start.", finding.Problem);
+        Assert.Equal("This node has lost entries of the processing log, 3 since its start.", finding.Problem);
     }
 
     [Fact]
