@@ -68,7 +68,7 @@ internal sealed class DebugBundle(IReadOnlyList<string> connectionArguments, Ser
         List<Func<Task>> parts =
         [
             CollectBrokersAsync,
-            () => CollectCommandOutputAsync("verdict.jsonl", "doctor"),
+            () => CollectCommandOutputAsync(RecordTexts.Verdict, "doctor"),
             () => CollectCommandOutputAsync("cluster/health.jsonl", "cluster", "health"),
             () => CollectCommandOutputAsync("cluster/quorum.jsonl", "cluster", "quorum"),
             () => CollectCommandOutputAsync("cluster/log-directories.jsonl", "partition", "directories"),
@@ -81,7 +81,7 @@ internal sealed class DebugBundle(IReadOnlyList<string> connectionArguments, Ser
             () => CollectServiceJsonAsync("schemas/subjects.json", Service.Registry, "subjects"),
             CollectConnectorsAsync,
             () => CollectServiceJsonAsync("versions/connect.json", Service.Connect, ""),
-            () => CollectPartAsync("sql/catalog.json", ReadSqlCatalogAsync),
+            () => CollectPartAsync(RecordTexts.SqlCatalog, ReadSqlCatalogAsync),
             () => CollectServiceJsonAsync("versions/sql.json", Service.Sql, "info"),
         ];
         foreach (var (index, url) in metrics.Index())
@@ -91,8 +91,8 @@ internal sealed class DebugBundle(IReadOnlyList<string> connectionArguments, Ser
 
         foreach (var (index, path) in logs.Index())
         {
-            parts.Add(
-                () => CollectPartAsync($"logs/{index + 1}-{Path.GetFileName(path)}", () => ReadLogTailAsync(path)));
+            var name = $"{RecordTexts.Logs}{index + 1}-{Path.GetFileName(path)}";
+            parts.Add(() => CollectPartAsync(name, () => ReadLogTailAsync(path)));
         }
 
         await Parallel.ForEachAsync(
@@ -105,11 +105,12 @@ internal sealed class DebugBundle(IReadOnlyList<string> connectionArguments, Ser
     public void WriteTo(ZipArchive zip)
     {
         _parts["missing.txt"] = string.Concat(Missing.Select(line => $"{line}\n"));
-        foreach (var (name, text) in _parts.OrderBy(part => part.Key, StringComparer.Ordinal))
+        foreach (var (name, collected) in _parts.OrderBy(part => part.Key, StringComparer.Ordinal))
         {
+            var text = RecordTexts.RemoveFrom(name, collected);
             using var entry = new StreamWriter(zip.CreateEntry(name).Open());
             var isJson = Path.GetExtension(name) is ".json" or ".jsonl"
-                && !name.StartsWith("logs/", StringComparison.Ordinal);
+                && !name.StartsWith(RecordTexts.Logs, StringComparison.Ordinal);
             if (isJson)
             {
                 entry.Write(
@@ -151,8 +152,7 @@ internal sealed class DebugBundle(IReadOnlyList<string> connectionArguments, Ser
 
         // Drop the partial first line: it could hold the rest of a secret.
         var firstLineEnd = text.IndexOf('\n');
-        var wholeLines = firstLineEnd >= 0 ? text[(firstLineEnd + 1)..] : "";
-        return $"(earlier lines are left out)\n{wholeLines}";
+        return firstLineEnd >= 0 ? text[(firstLineEnd + 1)..] : "";
     }
 
     /// <summary>
@@ -233,7 +233,7 @@ internal sealed class DebugBundle(IReadOnlyList<string> connectionArguments, Ser
     {
         await CollectPartAsync("connectors/settings.yaml", async () =>
             ResourceWriter.TextOf(await services.Servers.ExportAsync("connectors", new(), _secrets, _missing.Enqueue)));
-        await CollectServiceJsonAsync("connectors/status.json", Service.Connect, "connectors?expand=status");
+        await CollectServiceJsonAsync(RecordTexts.ConnectorStatus, Service.Connect, "connectors?expand=status");
         await CollectServiceJsonAsync("versions/plugins.json", Service.Connect, "connector-plugins");
     }
 
@@ -251,7 +251,7 @@ internal sealed class DebugBundle(IReadOnlyList<string> connectionArguments, Ser
         });
 
     /// <summary>Fetches a node's metrics. The port has no TLS, so only credentials in the URL are sent.</summary>
-    private Task CollectMetricsAsync(string url, int number) => CollectPartAsync($"metrics/{number}.txt", async () =>
+    private Task CollectMetricsAsync(string url, int number) => CollectPartAsync($"{RecordTexts.Metrics}{number}.txt", async () =>
     {
         using var http = ServiceConnections.Open(url, "--metrics", ClientSettings.None);
         var address = http.BaseAddress!;

@@ -58,10 +58,7 @@ internal static class DebugCommands
                 }
 
                 session.Warn(bundle.Missing);
-                session.Output.WriteResult(
-                    $"Wrote {path}. Logs and errors in it may quote data: look through it before you pass it on.",
-                    ("file", path),
-                    ("missing", bundle.Missing));
+                session.Output.WriteResult($"Wrote {path}.", ("file", path), ("missing", bundle.Missing));
             }, "It has no records and no secrets. A part that cannot be had is named in missing.txt, and does not end the command.")
         { file, metrics, logs, services.All };
     }

@@ -1,6 +1,7 @@
 using System.IO.Compression;
 using Milena.Client;
 using Milena.Commands;
+using Milena.Support;
 
 namespace Milena.Operations.Tests.Cli;
 
@@ -8,6 +9,8 @@ namespace Milena.Operations.Tests.Cli;
 [Trait("Set", "Full")]
 public sealed class DebugBundleTests(WholeNode node)
 {
+    private const string Warning = "2027-01-10T06:00:00.000Z Warning";
+
     private readonly string _zip = Path.Combine(node.Folder, $"{Guid.NewGuid():N}.zip");
 
     [Fact]
@@ -17,15 +20,33 @@ public sealed class DebugBundleTests(WholeNode node)
         await using var client = MilenaClient.Connect(node.Server);
         await client.Admin.EnsureTopicsAsync([new NewTopic("-letters")]);
         await client.SendAsync("-letters", "key", "a private letter");
+        await FailConnectorAndQueryAsync(client, "private letter");
         var log = node.Write(
-            "refused hunter2-of-the-shop\nat jdbc:mysql://me:hunter3@db/a?password=hunter4&b=c\n", "node.log");
+            $$"""
+            {{Warning}} Milena.Network: refused hunter2-of-the-shop at jdbc:mysql://me:hunter3@db/a?password=hunter4&b=c
+            Jan 10 host milena[7]: {{Warning}} Milena.Connect.files: No private letter: System.FormatException: A
+            private letter
+               at Milena.Connect.Convert(String text) in Convert.cs:line 1
+            {{Warning}} Milena.Broker.RejectionLog: Rejected records of letters: 'private letter' is no number
+            {"time":"2027-01-10T06:00:00.000Z","level":"Warning","category":"Milena.Sql","message":"private letter"}
+            {"time":"private letter
+            """,
+            "node.log");
         var run = await node.RunAsync("debug", "bundle", _zip, "--metrics", node.Metrics, "--log", log);
+        await RemoveConnectorAndQueryAsync();
         Assert.Equal(ExitCodes.Success, run.ExitCode);
         var parts = ReadBundle();
         // Only topic and group details may be missing: those of queries dropped by other tests can vanish at any time.
         Assert.All(parts["missing.txt"].Split('\n')[..^1], line => Assert.Matches("^(topic|group)s/details", line));
         Assert.Equal(
-            "refused (secret)\nat jdbc:mysql://me:(secret)@db/a?password=(secret)&b=c\n", parts["logs/1-node.log"]);
+            [
+                $"{Warning} Milena.Network: refused (secret) at jdbc:mysql://me:(secret)@db/a?password=(secret)&b=c",
+                $"{Warning} Milena.Connect.files: (left out) System.FormatException",
+                "   at Milena.Connect.Convert",
+                $"{Warning} Milena.Broker.RejectionLog: Rejected records of letters: (left out)",
+                $"{Warning} Milena.Sql: (left out)",
+            ],
+            parts["logs/1-node.log"].Split('\n')[..^1]);
         foreach (var (part, text) in new[]
         {
             ("cluster/brokers.jsonl", node.Server),
@@ -36,6 +57,8 @@ public sealed class DebugBundleTests(WholeNode node)
             ("metrics/1.txt", "kafka_server_"),
             ("connectors/settings.yaml", "connection.url"),
             ("connectors/status.json", "archive"),
+            ("connectors/status.json", "FAILED"),
+            ("verdict.jsonl", "The connector numbers has failed"),
             ("sql/catalog.json", "PAYMENTS_LARGE"),
             ("schemas/subjects.json", "payments-value"),
             ("versions/features.jsonl", "metadata.version"),
@@ -56,11 +79,11 @@ public sealed class DebugBundleTests(WholeNode node)
         [
             "debug", "bundle", _zip, "--server", nowhere, "--worker", $"http://me:hunter2@{nowhere}",
             "--log", Path.Combine(node.Folder, "none.log"), "--log",
-            node.Write($"first\n{new string('x', 17 << 20)}\nlast\n", "long.log"),
+            node.Write($"{Warning} Akka: first\n{new string('x', 17 << 20)}\n{Warning} Milena.Node: last\n", "long.log"),
         ];
         Assert.Equal(ExitCodes.Success, (await Run.OfAsync(command)).ExitCode);
         var parts = ReadBundle();
-        Assert.Equal("(earlier lines are left out)\nlast\n", parts["logs/2-long.log"]);
+        Assert.Equal($"{Warning} Milena.Node: last\n", parts["logs/2-long.log"]);
         Assert.Superset(
             new HashSet<string>
             {
@@ -77,6 +100,45 @@ public sealed class DebugBundleTests(WholeNode node)
         Assert.Equal(ExitCodes.Usage, (await Run.OfAsync(command)).ExitCode);
         Assert.Equal(parts, ReadBundle());
     }
+
+    /// <summary>Returns when the errors of both quote the value.</summary>
+    private async Task FailConnectorAndQueryAsync(MilenaClient client, string value)
+    {
+        await client.Admin.EnsureTopicsAsync([new NewTopic("numbers")]);
+        await client.SendAsync<string, string>("numbers", null, value);
+        (await RunSqlAsync("""
+            CREATE STREAM numbers (n INT) WITH (KAFKA_TOPIC='numbers', VALUE_FORMAT='DELIMITED');
+            SET 'ksql.fail.on.deserialization.error'='true';
+            SET 'auto.offset.reset'='earliest';
+            CREATE STREAM number_copies AS SELECT * FROM numbers;
+            """)).Succeeded();
+        var file = node.Write($$"""
+            connectors:
+              numbers:
+                settings:
+                  connector.class: FileStreamSink
+                  topics: numbers
+                  file: '{{Path.Combine(node.Folder, "numbers.txt")}}'
+                  value.converter: org.apache.kafka.connect.storage.StringConverter
+                  transforms: cast
+                  transforms.cast.type: org.apache.kafka.connect.transforms.Cast$Value
+                  transforms.cast.spec: int32
+            """);
+        (await node.RunAsync("apply", file, "--yes")).Succeeded();
+        await Wait.UntilAsync(() => Run.OfAsync(["connect", "status", "numbers", "--worker", node.Worker]), QuotesValue);
+        await Wait.UntilAsync(() => RunSqlAsync("SHOW QUERIES EXTENDED;"), QuotesValue);
+
+        bool QuotesValue(Run run) => run.Output.Contains(value, StringComparison.Ordinal);
+    }
+
+    private async Task RemoveConnectorAndQueryAsync()
+    {
+        (await Run.OfAsync(["connect", "delete", "numbers", "--yes", "--worker", node.Worker])).Succeeded();
+        (await RunSqlAsync("DROP STREAM number_copies DELETE TOPIC; DROP STREAM numbers DELETE TOPIC;")).Succeeded();
+    }
+
+    private Task<Run> RunSqlAsync(string statements) =>
+        Run.OfAsync(["sql", "--server", node.Sql, "--output", "json", "-e", statements]);
 
     private Dictionary<string, string> ReadBundle()
     {

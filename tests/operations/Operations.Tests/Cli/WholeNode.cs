@@ -22,15 +22,16 @@ public sealed class WholeNode : IAsyncLifetime
 
     public string Metrics => AddLogin(_node.Health);
 
+    public string Worker => AddLogin(_node.Connect);
+
+    public string Sql => AddLogin(_node.Sql);
+
     /// <summary>An address at which nothing listens.</summary>
     public string UnusedAddress { get; } = $"127.0.0.1:{FreePorts.One()}";
 
     /// <summary>The options that name the brokers and all services.</summary>
     public string[] Options =>
-        [
-            "--server", Server, "--registry", AddLogin(_node.Registry), "--worker", AddLogin(_node.Connect),
-            "--sql", AddLogin(_node.Sql),
-        ];
+        ["--server", Server, "--registry", AddLogin(_node.Registry), "--worker", Worker, "--sql", Sql];
 
     public Task<Run> RunAsync(params string[] arguments) => Run.OfAsync([.. arguments, .. Options]);
 
