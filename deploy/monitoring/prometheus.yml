@@ -1,5 +1,5 @@
 # Prometheus for three nodes of one machine: prometheus --config.file=prometheus.yml
-# Each node tells its metrics where --metrics-listen says. For a secured cluster, add basic_auth to the job.
+# Each node tells its metrics where --metrics-listen says. For a secured cluster, add basic_auth to the job, and with TLS also scheme: https and tls_config.
 global:
   scrape_interval: 15s
 rule_files: [alerts.yml]

@@ -1,6 +1,4 @@
-using System.Buffers;
 using System.Security.Cryptography.X509Certificates;
-using Microsoft.AspNetCore.Connections;
 using Microsoft.AspNetCore.Http.Features;
 using Microsoft.AspNetCore.Server.Kestrel.Core;
 using Microsoft.AspNetCore.Server.Kestrel.Core.Features;
@@ -14,17 +12,12 @@ namespace Milena.Http;
 /// </remarks>
 internal static class ClearTextHttp2
 {
-    /// <summary>
-    /// Longer than any client needs to send its first request, and as long as Kestrel keeps idle connections.
-    /// </summary>
-    private static readonly TimeSpan FirstBytesTimeout = TimeSpan.FromSeconds(130);
-
     /// <summary>The start of the HTTP/2 connection preface. No HTTP/1.1 method starts like this.</summary>
-    private static ReadOnlySpan<byte> Preface => "PRI "u8;
+    private static readonly byte[] Preface = "PRI "u8.ToArray();
 
     public static void UseClearTextHttp2(this ListenOptions listen) => listen.Use(next => async connection =>
     {
-        if (await BeginsWithPrefaceAsync(connection))
+        if (await connection.BeginsWithAsync(Preface))
         {
             var negotiation = new AgreedHttp2();
             connection.Features.Set<ITlsConnectionFeature>(negotiation);
@@ -33,36 +26,6 @@ internal static class ClearTextHttp2
 
         await next(connection);
     });
-
-    private static async Task<bool> BeginsWithPrefaceAsync(ConnectionContext connection)
-    {
-        using var timeout = CancellationTokenSource.CreateLinkedTokenSource(connection.ConnectionClosed);
-        timeout.CancelAfter(FirstBytesTimeout);
-        var input = connection.Transport.Input;
-        try
-        {
-            while (true)
-            {
-                var read = await input.ReadAsync(timeout.Token);
-                var firstBytes = read.Buffer.Slice(0, Math.Min(read.Buffer.Length, Preface.Length)).ToArray();
-                var matchesSoFar = Preface.StartsWith(firstBytes);
-                var hasEnoughBytes = firstBytes.Length == Preface.Length;
-                if (!matchesSoFar || hasEnoughBytes || read.IsCompleted)
-                {
-                    // Nothing is consumed, so that Kestrel reads the same bytes.
-                    input.AdvanceTo(consumed: read.Buffer.Start, examined: read.Buffer.Start);
-                    return matchesSoFar && hasEnoughBytes;
-                }
-
-                input.AdvanceTo(consumed: read.Buffer.Start, examined: read.Buffer.End);
-            }
-        }
-        catch (OperationCanceledException)
-        {
-            connection.Abort(new ConnectionAbortedException("The client has sent nothing."));
-            return false;
-        }
-    }
 
     private sealed class AgreedHttp2 : ITlsConnectionFeature, ITlsApplicationProtocolFeature
     {

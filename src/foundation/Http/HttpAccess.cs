@@ -28,6 +28,12 @@ public sealed record HttpSecurity
     /// <summary>Called for each connection with the client's address; null for a port without TLS.</summary>
     public Func<string, SslServerAuthenticationOptions>? Tls { get; init; }
 
+    /// <summary>
+    /// Whether a port with TLS also takes connections without it. Its routes must then check
+    /// <see cref="HttpRequest.IsHttps"/>.
+    /// </summary>
+    public bool AlsoTakesClearText { get; init; }
+
     /// <summary>Records what clients are allowed and denied; null if nothing is audited.</summary>
     public AuditTrail? Audit { get; init; }
 }

@@ -33,6 +33,9 @@ public sealed partial class HttpHost : IAsyncDisposable
     /// <summary>The source of ASP.NET Core's spans, one for each request.</summary>
     public const string Traces = "Microsoft.AspNetCore";
 
+    /// <summary>The type of a TLS client's first record. No HTTP method starts with it.</summary>
+    private static readonly byte[] TlsHandshake = [0x16];
+
     private readonly WebApplication _application;
     private readonly HttpApi _api;
     private readonly ILogger _logger;
@@ -256,20 +259,44 @@ public sealed partial class HttpHost : IAsyncDisposable
     {
         if (security?.Tls is { } tls)
         {
-            endPoint.UseHttps(
-                new TlsHandshakeCallbackOptions
+            var handshake = new TlsHandshakeCallbackOptions
+            {
+                OnConnection = client =>
                 {
-                    OnConnection = client =>
-                    {
-                        var host = HttpAccess.HostOf((client.Connection.RemoteEndPoint as IPEndPoint)?.Address);
-                        return new ValueTask<SslServerAuthenticationOptions>(tls(host));
-                    },
-                });
+                    var host = HttpAccess.HostOf((client.Connection.RemoteEndPoint as IPEndPoint)?.Address);
+                    return new ValueTask<SslServerAuthenticationOptions>(tls(host));
+                },
+            };
+            if (security.AlsoTakesClearText)
+            {
+                UseOptionalHttps(endPoint, handshake);
+            }
+            else
+            {
+                endPoint.UseHttps(handshake);
+            }
         }
         else if (api.HasHttp2)
         {
             endPoint.UseClearTextHttp2();
         }
+    }
+
+    /// <summary>Lets a connection that begins without a TLS handshake skip Kestrel's TLS step.</summary>
+    private static void UseOptionalHttps(ListenOptions endPoint, TlsHandshakeCallbackOptions handshake)
+    {
+        ConnectionDelegate? afterTls = null;
+        endPoint.Use(withTls => async connection =>
+        {
+            var next = await connection.BeginsWithAsync(TlsHandshake) ? withTls : afterTls!;
+            await next(connection);
+        });
+        endPoint.UseHttps(handshake);
+        endPoint.Use(next =>
+        {
+            afterTls = next;
+            return next;
+        });
     }
 
     private async Task RespondAsync(HttpContext context, RequestDelegate next)

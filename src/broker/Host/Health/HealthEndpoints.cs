@@ -1,3 +1,5 @@
+using System.Net.Security;
+using System.Security.Authentication;
 using Microsoft.AspNetCore.Builder;
 using Microsoft.Extensions.Logging;
 using Milena.Http;
@@ -59,8 +61,15 @@ public sealed class HealthEndpoints : IAsyncDisposable
     internal static async Task<HealthEndpoints> StartAsync(
         HostPort listen, NodeConfiguration? configuration, ILoggerFactory logs)
     {
-        var security = new HttpSecurity { AllowedHosts = configuration?.Http.AllowedHosts ?? [] };
-        var paths = new HealthPaths(needsLogin: configuration is { MetricsNeedLogin: true });
+        var hasTls = configuration is { Http.HasTls: true };
+        var paths = new HealthPaths(needsLogin: configuration is { MetricsNeedLogin: true }, hasTls);
+        var security = new HttpSecurity
+        {
+            AllowedHosts = configuration?.Http.AllowedHosts ?? [],
+            Tls = hasTls ? host => CreateTlsOptions(paths.Node, host) : null,
+            // Probes have no client certificate, and must work while the node starts.
+            AlsoTakesClearText = true,
+        };
         // Allow any media type: probes send all kinds of headers, and evaluate only the status code.
         var api = new HttpApi("health endpoint", [], routes => routes.Map("{**path}", paths.RespondAsync))
         {
@@ -80,4 +89,8 @@ public sealed class HealthEndpoints : IAsyncDisposable
     }
 
     public async ValueTask DisposeAsync() => await _host.DisposeAsync();
+
+    /// <summary>The running node owns the TLS of its HTTP ports: it renews their certificates, and audits failures.</summary>
+    private static SslServerAuthenticationOptions CreateTlsOptions(NodeHealth? node, string host) =>
+        node?.Guard.Tls?.Invoke(host) ?? throw new AuthenticationException("The node has not started yet.");
 }

@@ -10,7 +10,8 @@ namespace Milena.Host.Health;
 
 /// <summary>Serves the requests of <see cref="HealthEndpoints"/>.</summary>
 /// <param name="needsLogin">See <see cref="Configuration.NodeConfiguration.MetricsNeedLogin"/>.</param>
-internal sealed class HealthPaths(bool needsLogin)
+/// <param name="needsTls">Whether a connection without TLS gets only the status codes of probes.</param>
+internal sealed class HealthPaths(bool needsLogin, bool needsTls)
 {
     /// <summary>
     /// How long a probe waits for a new result before it gets the last one. Kubernetes gives a probe one second.
@@ -50,9 +51,11 @@ internal sealed class HealthPaths(bool needsLogin)
         var request = context.Request;
         var path = request.Path.Value?.TrimEnd('/');
         var node = _node;
+        var lacksTls = needsTls && !request.IsHttps;
+        var hasLogin = request.Headers.Authorization.Count > 0 || context.Connection.ClientCertificate is not null;
 
         // A node that starts cannot check a login yet, and probes send none.
-        if (needsLogin && (node is null || request.Headers.Authorization.Count == 0))
+        if (lacksTls || (needsLogin && (node is null || !hasLogin)))
         {
             var isUp = HttpMethods.IsGet(request.Method) ? Probe(path, node) : null;
             if (isUp is not null || node is null)
@@ -60,6 +63,13 @@ internal sealed class HealthPaths(bool needsLogin)
                 await WriteEmptyResponseAsync(context, ToStatusCode(isUp == true));
                 return;
             }
+        }
+
+        if (lacksTls)
+        {
+            // No challenge is sent, and no password is checked.
+            throw new RejectedException(
+                StatusCodes.Status403Forbidden, "Use https://. Without TLS, this port serves only /health/*.");
         }
 
         if (node is not null)

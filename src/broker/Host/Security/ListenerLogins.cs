@@ -20,8 +20,7 @@ internal static class ListenerLogins
     /// <returns>The settings of the HTTP services.</returns>
     public static HttpSettings ApplyToHttp(NodeConfiguration configuration, Dictionary<string, string> own)
     {
-        var hasServices = configuration.Addresses.Count > 0;
-        var hasPorts = hasServices || configuration.MetricsListen is not null;
+        var hasPorts = configuration.Addresses.Count > 0 || configuration.MetricsListen is not null;
         var isChosen = own.ContainsKey(NodeKeys.HttpAuthentication)
             || NodeHttp.CertificatesOf(configuration) == ClientCertificates.Required;
         if (!configuration.IsSecured || !hasPorts || isChosen)
@@ -31,7 +30,7 @@ internal static class ListenerLogins
 
         var listener = FindClientListener(configuration);
         own[NodeKeys.HttpAuthentication] = ChooseSchemes(listener, configuration.Kafka);
-        if (hasServices && listener is { HasTls: true })
+        if (listener is { HasTls: true })
         {
             own.TryAdd(NodeKeys.HttpTls, bool.TrueString);
         }
@@ -49,7 +48,6 @@ internal static class ListenerLogins
             .FirstOrDefault();
     }
 
-    /// <summary>Beside certificates, the metrics port needs passwords, because it has no TLS.</summary>
     private static string ChooseSchemes(Listener? listener, StaticSettings settings)
     {
         var enabled = listener is { HasSasl: true } ? FindSetting(listener, settings, "sasl.enabled.mechanisms") : null;

@@ -1,4 +1,5 @@
 using System.Net;
+using System.Net.Security;
 using Microsoft.AspNetCore.Http;
 using Milena.Host.Configuration;
 using Milena.Http;
@@ -11,6 +12,9 @@ namespace Milena.Host;
 /// <param name="security">That of the node's HTTP services; null if they have none.</param>
 internal sealed class MetricsGuard(bool needsLogin, HttpSecurity? security)
 {
+    /// <inheritdoc cref="HttpSecurity.Tls"/>
+    public Func<string, SslServerAuthenticationOptions>? Tls => security?.Tls;
+
     /// <exception cref="RejectedException">The client may not make this request.</exception>
     public async Task AuthorizeAsync(HttpContext context)
     {
@@ -34,11 +38,12 @@ internal sealed class MetricsGuard(bool needsLogin, HttpSecurity? security)
     /// <summary>A client on loopback needs a login too, because it may be a proxy.</summary>
     private Task RequireLoginAsync(HttpContext context, bool isReading)
     {
-        if (security?.Logins is not { Challenges.Count: > 0 } logins)
+        var hasCertificate = context.Connection.ClientCertificate is not null;
+        if (security?.Logins is not { } logins || (logins.Challenges.Count == 0 && !hasCertificate))
         {
             throw new RejectedException(
                 StatusCodes.Status403Forbidden,
-                $"This port has no TLS, and so takes only passwords and tokens. Set {NodeKeys.HttpAuthentication}=basic.");
+                $"This port needs a login. For passwords, set {NodeKeys.HttpAuthentication}=basic.");
         }
 
         return isReading

@@ -20,7 +20,9 @@ namespace Milena.Cli.Diagnostics;
 /// <param name="connectionArguments">
 /// The arguments, such as --server, with which those commands reach the brokers.
 /// </param>
-internal sealed class DebugBundle(IReadOnlyList<string> connectionArguments, ServiceConnections services)
+/// <param name="settings">The login and the certificates for the nodes' metrics.</param>
+internal sealed class DebugBundle(
+    IReadOnlyList<string> connectionArguments, ServiceConnections services, ClientSettings settings)
 {
     /// <summary>The maximum number of characters taken from the end of a log.</summary>
     private const int MaxLogCharacters = 16 << 20;
@@ -250,10 +252,11 @@ internal sealed class DebugBundle(IReadOnlyList<string> connectionArguments, Ser
             return JsonNode.Parse(json)?.ToJsonString() ?? "null";
         });
 
-    /// <summary>Fetches a node's metrics. The port has no TLS, so only credentials in the URL are sent.</summary>
+    /// <summary>Fetches a node's metrics. Without TLS, only credentials in the URL are sent.</summary>
     private Task CollectMetricsAsync(string url, int number) => CollectPartAsync($"{RecordTexts.Metrics}{number}.txt", async () =>
     {
-        using var http = ServiceConnections.Open(url, "--metrics", ClientSettings.None);
+        var given = ServiceConnections.ParseUrl(url, "--metrics");
+        using var http = ServiceConnections.Open(given, given.Scheme == Uri.UriSchemeHttps ? settings : ClientSettings.None);
         var address = http.BaseAddress!;
         var hasPath = address.AbsolutePath != "/";
         var page = hasPath ? new Uri(address.AbsoluteUri.TrimEnd('/')) : new Uri(address, "metrics");

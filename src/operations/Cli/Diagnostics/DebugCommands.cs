@@ -44,7 +44,7 @@ internal static class DebugCommands
                 }
 
                 using var connections = services.Open(session);
-                var bundle = new DebugBundle(connectionArguments, connections);
+                var bundle = new DebugBundle(connectionArguments, connections, session.Settings);
                 try
                 {
                     // Create the file first, so that an invalid path fails before the slow collection starts.
