@@ -73,15 +73,15 @@ internal sealed class AuditService(
         };
     }
 
-    public Task StartAsync(CancellationToken stopping)
+    public async Task StartAsync(CancellationToken stopping)
     {
         var spool = createSpool();
         _spool = spool;
-        _storing = spool.StoreEventsAsync();
+        await spool.LoadAsync();
         _windowTimer = time.CreateTimer(_ => trail.EndWindow(), state: null, AuditTrail.Window, AuditTrail.Window);
-        _writing = SupervisedLoop.Restarts((error, _) => ReportFailure(error))
-            .WithBackoff(MinBackoff, MaxBackoff, time).Start(() => RunWriteLoopAsync(spool), _killed.Token);
-        return Task.CompletedTask;
+        var supervisor = SupervisedLoop.Restarts((error, _) => ReportFailure(error)).WithBackoff(MinBackoff, MaxBackoff, time);
+        _storing = supervisor.Start(spool.StoreEventsAsync, _stopping.Token);
+        _writing = supervisor.Start(() => RunWriteLoopAsync(spool), _killed.Token);
     }
 
     public async Task StopAsync()
@@ -100,9 +100,9 @@ internal sealed class AuditService(
     {
         _windowTimer?.Dispose();
         trail.End();
+        await _stopping.CancelAsync();
         await _storing;
         _killed.CancelAfter(StopTimeout);
-        await _stopping.CancelAsync();
         await _writing;
         _spool?.Dispose();
         _stopping.Dispose();

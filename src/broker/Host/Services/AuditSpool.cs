@@ -48,11 +48,13 @@ internal sealed partial class AuditSpool(AuditTrail trail, string dataDirectory,
     /// <param name="Lines">Null if they are in the file.</param>
     private sealed record Batch(string Path, long Bytes, byte[]? Lines = null);
 
-    /// <summary>Finds the files of earlier runs, then stores the trail's events until the trail has ended.</summary>
+    /// <summary>Finds the files of earlier runs. Call it once, before <see cref="StoreEventsAsync"/>.</summary>
+    public Task LoadAsync() => _thread.RunAsync(FindEarlierBatches);
+
+    /// <summary>Stores the trail's events until the trail has ended.</summary>
     public async Task StoreEventsAsync()
     {
         var format = new CloudEvents(clusterId);
-        await _thread.RunAsync(FindEarlierBatches);
         while (await trail.Waiting.WaitToReadAsync())
         {
             await _thread.RunAsync(() => StoreBatch(format));

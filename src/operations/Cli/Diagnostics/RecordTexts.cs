@@ -83,6 +83,9 @@ internal static partial class RecordTexts
     /// <param name="member">The name of the member that holds the node, or its array.</param>
     private static JsonNode? KeepNames(JsonNode? node, string member) => node switch
     {
+        // A plug-in chooses the names of its notes. The members of the root are connectors, with any names.
+        JsonObject { Parent.Parent: not null } when member == "notes" => LeftOut,
+        JsonObject { Parent.Parent: not null } when member == "settings" => node.DeepClone(),
         JsonObject members =>
             new JsonObject(members.Select(child => KeyValuePair.Create(child.Key, KeepNames(child.Value, child.Key)))),
         JsonArray items => new JsonArray([.. items.Select(item => KeepNames(item, member))]),

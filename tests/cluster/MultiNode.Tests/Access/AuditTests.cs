@@ -2,11 +2,13 @@ using System.Net;
 using System.Net.Http.Headers;
 using System.Text;
 using System.Text.Json.Nodes;
+using Microsoft.Extensions.Logging.Abstractions;
 using Milena.Client;
 using Milena.Connect.Modules;
 using Milena.Data.Modules;
 using Milena.Host;
 using Milena.Host.Configuration;
+using Milena.Host.Health;
 using Milena.Host.Services;
 using Milena.Node;
 using Milena.Security;
@@ -230,7 +232,7 @@ public sealed class AuditTests : IDisposable
             trail.Add(change);
         }
 
-        await Wait.UntilAsync(() => Task.FromResult(trail.IsFull));
+        await Wait.UntilAsync(() => trail.IsFull);
         await user.SendAsync("orders", "key", "2 apples");
         var deletion = user.Admin.DeleteTopicAsync("orders");
         using var http = new HttpClient { Timeout = Wait.Timeout };
@@ -241,7 +243,7 @@ public sealed class AuditTests : IDisposable
         Assert.NotNull(node.Metadata.Current.FindTopic("orders"));
 
         await administrator.Admin.AlterConfigAsync(ConfigResource.Topic(Topic), "max.message.bytes", "1000000");
-        await Wait.UntilAsync(() => Task.FromResult(!trail.IsFull));
+        await Wait.UntilAsync(() => !trail.IsFull);
         await user.Admin.DeleteTopicAsync("orders");
     }
 
@@ -269,12 +271,28 @@ public sealed class AuditTests : IDisposable
         // No principal mapping rule matches a subject without a CN.
         Assert.Equal(HttpStatusCode.Unauthorized, await RegisterAsync(node, "O=Acme"));
         await Assert.ThrowsAsync<HttpRequestException>(() => RegisterAsync(node, null));
+
+        // The metrics port takes the same certificates, and a probe needs none.
+        await using var health = await HealthEndpoints.StartAsync(
+            new HostPort("127.0.0.1", 0), node.Context.Configuration, NullLoggerFactory.Instance);
+        health.Node = node.Health;
+        await client.Admin.CreateAclsAsync(
+            [new AclRule(AclResourceType.Cluster, "kafka-cluster", "User:alice", AclOperation.Describe)]);
+        var drain = new Uri(health.Address, "/drain");
+        Assert.Equal(HttpStatusCode.OK, await SendWithCertificateAsync(drain, "CN=Alice,O=Acme"));
+        Assert.Equal(HttpStatusCode.Forbidden, await SendWithCertificateAsync(drain, "CN=Bob,O=Acme"));
+        var probe = new Uri($"http://{health.Address.Authority}/health/live");
+        Assert.Equal(HttpStatusCode.OK, await SendWithCertificateAsync(probe, subject: null));
     }
 
     private static AclRule Rule(AclOperation operation) =>
         new(AclResourceType.Topic, Topic, "User:ANONYMOUS", operation);
 
-    private async Task<HttpStatusCode> RegisterAsync(MilenaNode node, string? subject)
+    private Task<HttpStatusCode> RegisterAsync(MilenaNode node, string? subject) => SendWithCertificateAsync(
+        new Uri(node.AddressOf(RegistryModule.Port)!, "/subjects/orders-value/versions"), subject, """{"schema":"\"int\""}""");
+
+    /// <param name="json">The body of a POST request; null for a GET request.</param>
+    private async Task<HttpStatusCode> SendWithCertificateAsync(Uri address, string? subject, string? json = null)
     {
         using var certificate = subject is null ? null : _certificates.IssueForTls(subject);
         using var handler = new SocketsHttpHandler();
@@ -282,9 +300,9 @@ public sealed class AuditTests : IDisposable
             presented?.Subject == "CN=node";
         handler.SslOptions.ClientCertificates = certificate is null ? [] : [certificate];
         using var http = new HttpClient(handler) { Timeout = Wait.Timeout };
-        using var body = new StringContent("""{"schema":"\"int\""}""", Encoding.UTF8, "application/json");
-        using var response = await http.PostAsync(
-            new Uri(node.AddressOf(RegistryModule.Port)!, "/subjects/orders-value/versions"), body);
+        using var request = new HttpRequestMessage(json is null ? HttpMethod.Get : HttpMethod.Post, address);
+        request.Content = json is null ? null : new StringContent(json, Encoding.UTF8, "application/json");
+        using var response = await http.SendAsync(request);
         return response.StatusCode;
     }
 

@@ -55,7 +55,7 @@ public sealed class SecuredNodes : IAsyncLifetime, IDisposable
     /// <summary>The GUID of the schema of <see cref="Secret"/>.</summary>
     public string SchemaGuid { get; private set; } = "";
 
-    public Uri MetricsAddress => new($"https://127.0.0.1:{_metricsPort}");
+    public Uri MetricsAddress => new UriBuilder(AddressOf(ServicePorts.First().Key)) { Port = _metricsPort }.Uri;
 
     private string ClientFile => Path.Combine(_folder, "client.properties");
 

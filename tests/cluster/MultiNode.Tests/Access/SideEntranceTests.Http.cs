@@ -125,13 +125,6 @@ public sealed partial class SideEntranceTests
             Assert.Equal(HttpStatusCode.Forbidden, withoutRights.Status);
             Assert.False(IsRejection(withRights.Status, body: ""));
             Assert.NotEmpty(withRights.Body);
-
-            // Without TLS, a password changes nothing.
-            var withoutTls = await nodes.RequestAsync(
-                SecuredNodes.Operator, "GET", new Uri($"http://{address.Authority}{path}"));
-            var isProbe = path.StartsWith("/health/", StringComparison.Ordinal);
-            Assert.Equal(isProbe, withoutTls is (HttpStatusCode.OK or HttpStatusCode.ServiceUnavailable, ""));
-            Assert.Equal(!isProbe, withoutTls.Status == HttpStatusCode.Forbidden);
         }
 
         var ready = new Uri(nodes.MetricsAddress, "health/ready");

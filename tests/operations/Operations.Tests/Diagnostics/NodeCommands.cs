@@ -14,9 +14,6 @@ internal sealed class NodeCommands(NodeProcess node)
     private const string ConnectListen = "MILENA_CONNECT_LISTEN";
     private const string SqlListen = "MILENA_SQL_LISTEN";
 
-    /// <summary>The user and password for the services, as a URL has them before its host; empty for none.</summary>
-    public string Login { get; init; } = "";
-
     /// <summary>Returns the command at the end of a finding's advice, without the program name.</summary>
     public static string ExtractCommand(Finding finding) => finding.Remedy.Split(": milena ")[1];
 
@@ -35,8 +32,8 @@ internal sealed class NodeCommands(NodeProcess node)
             .ToList();
         string[] address = words[0] switch
         {
-            "connect" => ["--worker", $"http://{Login}{node.Variables[ConnectListen]}"],
-            "sql" => ["--server", $"http://{Login}{node.Variables[SqlListen]}"],
+            "connect" => ["--worker", $"http://{node.Variables[ConnectListen]}"],
+            "sql" => ["--server", $"http://{node.Variables[SqlListen]}"],
             _ => ["--server", node.Address],
         };
         using var output = new StringWriter { NewLine = "\n" };
