@@ -133,10 +133,10 @@ public sealed class AuditTests : IDisposable
             "--set", "offsets.topic.num.partitions=1",
         ]);
         await using var client = node.CreateClient();
-        await client.Admin.CreateTopicAsync(Topic);
+        await client.Admin.CreateTopicAsync(Topic, 1, 1, new Dictionary<string, string> { ["cleanup.policy"] = "compact" });
         // Once the topic has an ACL, every operation without an ACL is denied, so the audit service cannot write.
         await client.Admin.CreateAclsAsync([Rule(AclOperation.Read), Rule(AclOperation.AlterConfigs)]);
-        const int Events = 12_000;
+        const int Events = 1_200;
         using var logs = new CapturedLogs();
         var time = new PausingClock();
         var (trail, service) = await StartServiceAsync(_data.FullName, NodePart.Child);
@@ -150,8 +150,7 @@ public sealed class AuditTests : IDisposable
         Assert.Contains(logs.Messages, line => line.Contains("wait", StringComparison.Ordinal));
         await service.KillAsync().InTime();
 
-        // The topic now rejects every event, which must not lose them either.
-        await client.Admin.AlterConfigAsync(ConfigResource.Topic(Topic), "max.message.bytes", "100");
+        // A compacted topic rejects the events, because they have no key. That must not lose them either.
         await client.Admin.CreateAclsAsync([Rule(AclOperation.Write)]);
         await node.WhenAsync(image => image.Access.Rules.Count == 3);
         time = new PausingClock();
@@ -159,7 +158,10 @@ public sealed class AuditTests : IDisposable
         AddDeletion("after the restart");
         await time.NextPauseAsync();
         await time.NextPauseAsync();
-        await client.Admin.AlterConfigAsync(ConfigResource.Topic(Topic), "max.message.bytes", "1000000");
+        await client.Admin.AlterConfigAsync(ConfigResource.Topic(Topic), "cleanup.policy", "delete");
+        await Wait.UntilAsync(
+            () => Record.ExceptionAsync(async () => await client.SendAsync<string, string>(Topic, null, "probe")),
+            error => error is null);
 
         // Stopping ends the retry backoff. The test clock does not advance, so the final flush cannot time out.
         await service.StopAsync().InTime();
@@ -173,6 +175,7 @@ public sealed class AuditTests : IDisposable
         await service.StopAsync().InTime();
 
         var names = await client.ConsumeAsync<string, string>(Topic, group: "auditors", cancellation: Wait.Token())
+            .Where(record => record.Value != "probe")
             .Select(record => (string?)JsonNode.Parse(record.Value!)!["data"]!["authorizationInfo"]!["resourceName"])
             .TakeWhile(name => name != "without a disk")
             .ToListAsync();

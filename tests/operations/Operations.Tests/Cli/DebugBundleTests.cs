@@ -1,6 +1,8 @@
 using System.IO.Compression;
 using Milena.Client;
+using Milena.Client.Sql;
 using Milena.Commands;
+using Milena.Operations.Sql;
 using Milena.Support;
 
 namespace Milena.Operations.Tests.Cli;
@@ -106,12 +108,13 @@ public sealed class DebugBundleTests(WholeNode node)
     {
         await client.Admin.EnsureTopicsAsync([new NewTopic("numbers")]);
         await client.SendAsync<string, string>("numbers", null, value);
-        (await RunSqlAsync("""
+        using var sql = new SqlClient(node.Sql);
+        await sql.ExecuteAsync("""
             CREATE STREAM numbers (n INT) WITH (KAFKA_TOPIC='numbers', VALUE_FORMAT='DELIMITED');
             SET 'ksql.fail.on.deserialization.error'='true';
             SET 'auto.offset.reset'='earliest';
             CREATE STREAM number_copies AS SELECT * FROM numbers;
-            """)).Succeeded();
+            """);
         var file = node.Write($$"""
             connectors:
               numbers:
@@ -124,21 +127,21 @@ public sealed class DebugBundleTests(WholeNode node)
                   transforms.cast.type: org.apache.kafka.connect.transforms.Cast$Value
                   transforms.cast.spec: int32
             """);
-        (await node.RunAsync("apply", file, "--yes")).Succeeded();
-        await Wait.UntilAsync(() => Run.OfAsync(["connect", "status", "numbers", "--worker", node.Worker]), QuotesValue);
-        await Wait.UntilAsync(() => RunSqlAsync("SHOW QUERIES EXTENDED;"), QuotesValue);
-
-        bool QuotesValue(Run run) => run.Output.Contains(value, StringComparison.Ordinal);
+        Assert.Equal(ExitCodes.Success, (await node.RunAsync("apply", file, "--yes")).ExitCode);
+        await Wait.UntilAsync(
+            () => Run.OfAsync(["connect", "status", "numbers", "--worker", node.Worker]),
+            run => run.Output.Contains(value, StringComparison.Ordinal));
+        await Wait.UntilAsync(
+            async () => string.Concat((await SqlCatalog.LoadQueriesAsync(sql)).Select(query => query.Failure?.Message)),
+            errors => errors.Contains(value, StringComparison.Ordinal));
     }
 
     private async Task RemoveConnectorAndQueryAsync()
     {
         (await Run.OfAsync(["connect", "delete", "numbers", "--yes", "--worker", node.Worker])).Succeeded();
-        (await RunSqlAsync("DROP STREAM number_copies DELETE TOPIC; DROP STREAM numbers DELETE TOPIC;")).Succeeded();
+        using var sql = new SqlClient(node.Sql);
+        await sql.ExecuteAsync("DROP STREAM number_copies DELETE TOPIC; DROP STREAM numbers DELETE TOPIC;");
     }
-
-    private Task<Run> RunSqlAsync(string statements) =>
-        Run.OfAsync(["sql", "--server", node.Sql, "--output", "json", "-e", statements]);
 
     private Dictionary<string, string> ReadBundle()
     {
