@@ -15,7 +15,7 @@ public sealed class RequestDispatcher : IRequestDispatcher
 {
     private readonly IApiHandler?[] _handlers = new IApiHandler?[ApiCatalog.KeyCount];
 
-    /// <summary>By API key, whether a request waits while the audit's spool is full. All false without auditing.</summary>
+    /// <summary>By API key, whether a request waits while the audit's spool is full.</summary>
     private readonly bool[] _waitsForAudit = new bool[ApiCatalog.KeyCount];
 
     private readonly IAuthorizer _authorizer;
@@ -97,7 +97,8 @@ public sealed class RequestDispatcher : IRequestDispatcher
         && AuditTrail.IsManagement(first.Operation)
         && !MayOverlap((short)handler.Key, (short)handler.Key);
 
-    private async ValueTask<IResponseMessage?> WaitForAuditAndHandleAsync(RequestContext context, IRequestMessage request)
+    private async ValueTask<IResponseMessage?> WaitForAuditAndHandleAsync(
+        RequestContext context, IRequestMessage request)
     {
         if (!await _audit!.WaitForRoomAsync(context.Connection.Principal, context.Connection.Host, _authorizer))
         {

@@ -201,7 +201,8 @@ public static class HttpAccess
     {
         if (!await audit.WaitForRoomAsync(caller.Principal, caller.Host, caller.Authorizer))
         {
-            throw new RejectedException(StatusCodes.Status503ServiceUnavailable, $"Try again: {AuditTrail.FullReason}.");
+            throw new RejectedException(
+                StatusCodes.Status503ServiceUnavailable, $"Try again: {AuditTrail.FullReason}.");
         }
     }
 

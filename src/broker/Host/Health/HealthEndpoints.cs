@@ -90,7 +90,7 @@ public sealed class HealthEndpoints : IAsyncDisposable
 
     public async ValueTask DisposeAsync() => await _host.DisposeAsync();
 
-    /// <summary>The running node owns the TLS of its HTTP ports: it renews their certificates, and audits failures.</summary>
+    /// <summary>The running node owns the TLS of its HTTP ports, and audits failed handshakes.</summary>
     private static SslServerAuthenticationOptions CreateTlsOptions(NodeHealth? node, string host) =>
         node?.Guard.Tls?.Invoke(host) ?? throw new AuthenticationException("The node has not started yet.");
 }

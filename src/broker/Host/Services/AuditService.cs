@@ -12,7 +12,7 @@ namespace Milena.Host.Services;
 /// Events wait in the spool, and failed writes are retried until they succeed. That includes an event that the topic
 /// rejects, because a setting of the topic is the cause.
 /// </remarks>
-/// <param name="createSpool">Not called before the start, because a node without a broker learns its cluster late.</param>
+/// <param name="createSpool">Called at the start, because a node without a broker learns its cluster late.</param>
 /// <param name="connect">Creates a client that is connected to this node.</param>
 /// <param name="closeClientConnections">
 /// Closes client connections at shutdown, so that their last events are written too.
@@ -63,7 +63,8 @@ internal sealed class AuditService(
         var configuration = node.Configuration;
         return new AuditService(
             trail,
-            () => new AuditSpool(trail, configuration.FirstDirectory, node.Cluster.ClusterId, configuration.Part, node.Log),
+            () => new AuditSpool(
+                trail, configuration.FirstDirectory, node.Cluster.ClusterId, configuration.Part, node.Log),
             () => node.CreateClient(AuditTrail.Writer.Name),
             closeClientConnections ?? (() => Task.CompletedTask),
             node.Time,
@@ -79,7 +80,8 @@ internal sealed class AuditService(
         _spool = spool;
         await spool.LoadAsync();
         _windowTimer = time.CreateTimer(_ => trail.EndWindow(), state: null, AuditTrail.Window, AuditTrail.Window);
-        var supervisor = SupervisedLoop.Restarts((error, _) => ReportFailure(error)).WithBackoff(MinBackoff, MaxBackoff, time);
+        var supervisor = SupervisedLoop.Restarts((error, _) => ReportFailure(error))
+            .WithBackoff(MinBackoff, MaxBackoff, time);
         _storing = supervisor.Start(spool.StoreEventsAsync, _stopping.Token);
         _writing = supervisor.Start(() => RunWriteLoopAsync(spool), _killed.Token);
     }

@@ -14,8 +14,9 @@ namespace Milena.Host.Services;
 /// recovery. If the disk takes no file, the batch waits in memory, because the topic may be on other disks.
 /// All state belongs to one disk thread.
 /// </remarks>
-/// <param name="part">The two processes of a node share the folder. A node with one process takes the files of both.</param>
-internal sealed partial class AuditSpool(AuditTrail trail, string dataDirectory, string clusterId, NodePart part, ILogger log)
+/// <param name="part">Each process takes its own files. A node with one process takes those of both.</param>
+internal sealed partial class AuditSpool(
+    AuditTrail trail, string dataDirectory, string clusterId, NodePart part, ILogger log)
     : IDisposable
 {
     private const string FolderName = "audit-spool";
@@ -157,7 +158,8 @@ internal sealed partial class AuditSpool(AuditTrail trail, string dataDirectory,
         var mark = part == NodePart.Child ? ChildMark : "";
         var path = Path.Combine(_folder, $"{_nextNumber++:D19}-{Guid.NewGuid():N}{mark}{Extension}");
         var bytes = Math.Max(BlockBytes, lines.Length);
-        Enqueue(TryWriteFile(path, lines) ? new Batch(path, bytes) : new Batch(path, (long)bytes * MemoryWeight, lines));
+        var isOnDisk = TryWriteFile(path, lines);
+        Enqueue(isOnDisk ? new Batch(path, bytes) : new Batch(path, (long)bytes * MemoryWeight, lines));
     }
 
     private bool TryWriteFile(string path, byte[] lines)
@@ -226,7 +228,7 @@ internal sealed partial class AuditSpool(AuditTrail trail, string dataDirectory,
         }
     }
 
-    /// <summary>The deletion is not synced. If a file returns, the topic gets its events again, with the same ids.</summary>
+    /// <summary>The deletion is not synced. A file that returns only duplicates its events.</summary>
     private void DeleteFile(Batch batch)
     {
         if (batch.Lines is not null)
@@ -256,6 +258,8 @@ internal sealed partial class AuditSpool(AuditTrail trail, string dataDirectory,
         Message = "Audit events wait in memory for their topic, because {Folder} cannot be written: {Reason}")]
     private static partial void HeldInMemory(ILogger log, string folder, string reason);
 
-    [LoggerMessage(Level = LogLevel.Warning, Message = "The audit events in {Path} are left for the next start: {Reason}")]
+    [LoggerMessage(
+        Level = LogLevel.Warning,
+        Message = "The audit events in {Path} are left for the next start: {Reason}")]
     private static partial void LeftForNextStart(ILogger log, string path, string reason);
 }

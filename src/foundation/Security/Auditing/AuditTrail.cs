@@ -20,7 +20,7 @@ public enum AuditedKinds
     Consume = 4,
 }
 
-/// <summary>Queues audit events for the node's spool, and bounds the backlog without dropping any. Thread-safe.</summary>
+/// <summary>Queues audit events for the spool, and bounds the backlog without dropping any. Thread-safe.</summary>
 /// <remarks>
 /// The backlog is what waits here and in the spool. Failed logins, denials, reads and writes cannot be delayed, so
 /// their repeats are counted. They stop adding to the backlog far below <see cref="FullBytes"/>, and so never delay a

@@ -22,12 +22,11 @@ internal sealed class RepeatCounter(int maxEvents, int maxEventsOfClient)
     private readonly record struct Client(Principal? Principal, string Host);
 
     /// <summary>The members in which equal events agree: all but the time and the correlation id.</summary>
-    private readonly record struct Key(Client Client, string Method)
-    {
-        public (Operation Operation, Resource Resource, string? ClientId, string? Path, string About)? Decision { get; init; }
+    private readonly record struct Key(
+        Client Client, string Method, DecisionKey? Decision, (string Mechanism, string Reason)? Login);
 
-        public (string Mechanism, string Reason)? Login { get; init; }
-    }
+    private readonly record struct DecisionKey(
+        Operation Operation, Resource Resource, string? ClientId, string? Path, string About);
 
     /// <returns>The event to record, perhaps without its names; null if it was counted as a repeat.</returns>
     public AuditEvent? Add(AuditEvent happened)
@@ -67,13 +66,14 @@ internal sealed class RepeatCounter(int maxEvents, int maxEventsOfClient)
     private static Client GetClient(AuditEvent happened) =>
         new((happened as AuditEvent.Decision)?.Principal, happened.Host);
 
-    private static Key GetKey(AuditEvent happened) => new(GetClient(happened), happened.Method)
-    {
-        Decision = happened is AuditEvent.Decision decision
-            ? (decision.Operation, decision.Resource, decision.ClientId, decision.Path, string.Join('\n', decision.About))
-            : null,
-        Login = happened is AuditEvent.FailedLogin login ? (login.Mechanism, login.Reason) : null,
-    };
+    private static Key GetKey(AuditEvent happened) => new(
+        GetClient(happened),
+        happened.Method,
+        happened is AuditEvent.Decision decision ? GetDecisionKey(decision) : null,
+        happened is AuditEvent.FailedLogin login ? (login.Mechanism, login.Reason) : null);
+
+    private static DecisionKey GetDecisionKey(AuditEvent.Decision decision) =>
+        new(decision.Operation, decision.Resource, decision.ClientId, decision.Path, string.Join('\n', decision.About));
 
     private static AuditEvent Summarize(AuditEvent happened, Client client)
     {

@@ -88,7 +88,7 @@ internal sealed class DebugBundle(
         ];
         foreach (var (index, url) in metrics.Index())
         {
-            parts.Add(() => CollectMetricsAsync(url, index + 1));
+            parts.Add(() => CollectMetricsAsync($"{RecordTexts.Metrics}{index + 1}.txt", url));
         }
 
         foreach (var (index, path) in logs.Index())
@@ -253,10 +253,11 @@ internal sealed class DebugBundle(
         });
 
     /// <summary>Fetches a node's metrics. Without TLS, only credentials in the URL are sent.</summary>
-    private Task CollectMetricsAsync(string url, int number) => CollectPartAsync($"{RecordTexts.Metrics}{number}.txt", async () =>
+    private Task CollectMetricsAsync(string name, string url) => CollectPartAsync(name, async () =>
     {
         var given = ServiceConnections.ParseUrl(url, "--metrics");
-        using var http = ServiceConnections.Open(given, given.Scheme == Uri.UriSchemeHttps ? settings : ClientSettings.None);
+        var hasTls = given.Scheme == Uri.UriSchemeHttps;
+        using var http = ServiceConnections.Open(given, hasTls ? settings : ClientSettings.None);
         var address = http.BaseAddress!;
         var hasPath = address.AbsolutePath != "/";
         var page = hasPath ? new Uri(address.AbsoluteUri.TrimEnd('/')) : new Uri(address, "metrics");

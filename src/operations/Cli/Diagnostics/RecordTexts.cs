@@ -20,7 +20,7 @@ internal static partial class RecordTexts
 
     private const string LeftOut = "(left out)";
 
-    /// <summary>The members of a connector's status and of the SQL catalog that hold names, states and statements.</summary>
+    /// <summary>The members of statuses and of the SQL catalog that hold names, states and statements.</summary>
     private static readonly FrozenSet<string> NameMembers =
     [
         "name", "type", "state", "worker_id", "version", "since", "time", "id", "group", "topic", "inSql", "keyFormat",
@@ -60,7 +60,10 @@ internal static partial class RecordTexts
 
     /// <param name="map">Returns null for a line that is dropped.</param>
     private static string MapLines(string text, Func<string, string?> map) => string.Concat(
-        text.Split(['\r', '\n'], StringSplitOptions.RemoveEmptyEntries).Select(map).OfType<string>().Select(line => $"{line}\n"));
+        text.Split(['\r', '\n'], StringSplitOptions.RemoveEmptyEntries)
+            .Select(map)
+            .OfType<string>()
+            .Select(line => $"{line}\n"));
 
     /// <summary>Findings and log messages quote an error after a colon, or in a later sentence.</summary>
     private static string KeepFirstClause(string text)
@@ -111,7 +114,8 @@ internal static partial class RecordTexts
         try
         {
             var entry = JsonNode.Parse(line[start..])!;
-            var text = $"{entry["time"]} {entry["level"]} {entry["category"]}: {entry["message"]}".ReplaceLineEndings(" ");
+            var text = $"{entry["time"]} {entry["level"]} {entry["category"]}: {entry["message"]}"
+                .ReplaceLineEndings(" ");
             return entry["exception"] is { } exception ? $"{text}: {exception}" : text;
         }
         catch (Exception e) when (e is JsonException or ArgumentException)
