@@ -2,10 +2,13 @@ using System.Net;
 using System.Net.Http.Headers;
 using System.Text;
 using System.Text.Json.Nodes;
+using Microsoft.Extensions.Logging.Abstractions;
 using Milena.Client;
 using Milena.Connect.Modules;
 using Milena.Data.Modules;
 using Milena.Host;
+using Milena.Host.Configuration;
+using Milena.Host.Health;
 using Milena.Host.Services;
 using Milena.Node;
 using Milena.Security;
@@ -21,8 +24,13 @@ public sealed class AuditTests : IDisposable
     private const string Topic = "who-did-what";
 
     private readonly TestCertificates _certificates = new();
+    private readonly DirectoryInfo _data = Directory.CreateTempSubdirectory("milena-audit-");
 
-    public void Dispose() => _certificates.Dispose();
+    public void Dispose()
+    {
+        _certificates.Dispose();
+        _data.Delete(recursive: true);
+    }
 
     [Fact]
     public async Task The_audit_topic_records_changes_denials_and_failed_logins_but_not_its_own_traffic()
@@ -114,7 +122,7 @@ public sealed class AuditTests : IDisposable
     }
 
     [Fact]
-    public async Task Audit_events_are_queued_until_writing_is_allowed_and_are_flushed_on_stop()
+    public async Task Events_wait_on_the_disk_and_are_written_in_order_after_a_restart()
     {
         await using var cluster = new InProcessCluster(1) { Modules = NodeModules.All };
         var node = await cluster.StartAsync(1, join: "", more:
@@ -125,55 +133,121 @@ public sealed class AuditTests : IDisposable
             "--set", "offsets.topic.num.partitions=1",
         ]);
         await using var client = node.CreateClient();
-        await client.Admin.CreateTopicAsync(Topic);
+        await client.Admin.CreateTopicAsync(Topic, 1, 1, new Dictionary<string, string> { ["cleanup.policy"] = "compact" });
         // Once the topic has an ACL, every operation without an ACL is denied, so the audit service cannot write.
-        await client.Admin.CreateAclsAsync([Rule(AclOperation.Read)]);
-        var time = new PausingClock();
+        await client.Admin.CreateAclsAsync([Rule(AclOperation.Read), Rule(AclOperation.AlterConfigs)]);
+        const int Events = 1_200;
         using var logs = new CapturedLogs();
-        var trail = new AuditTrail(Topic, AuditedKinds.Management, time);
-        var service =
-            new AuditService(trail, () => "cluster", () => node.CreateClient(), () => Task.CompletedTask, time, logs);
-        await service.StartAsync(default);
-        AddDenial("first");
-        await time.NextPauseAsync();
-        Assert.Contains(logs.Messages, line => line.Contains("wait", StringComparison.Ordinal));
-        // Denials may fill only half of the queue. Add three more than fit.
-        const int capacity = AuditTrail.MaxWaiting / 2;
-        for (var number = 0; number < capacity + 3; number++)
+        var time = new PausingClock();
+        var (trail, service) = await StartServiceAsync(_data.FullName, NodePart.Child);
+        for (var number = 0; number < Events; number++)
         {
-            AddDenial($"{number}");
+            AddDeletion($"{number}");
         }
 
+        Assert.Equal(AuditTrail.Window, await time.NextPauseAsync());
+        await time.NextPauseAsync();
+        Assert.Contains(logs.Messages, line => line.Contains("wait", StringComparison.Ordinal));
+        await service.KillAsync().InTime();
+
+        // A compacted topic rejects the events, because they have no key. That must not lose them either.
         await client.Admin.CreateAclsAsync([Rule(AclOperation.Write)]);
-        await node.WhenAsync(image => image.Access.Rules.Count == 2);
+        await node.WhenAsync(image => image.Access.Rules.Count == 3);
+        time = new PausingClock();
+        (trail, service) = await StartServiceAsync(_data.FullName, NodePart.Whole);
+        AddDeletion("after the restart");
+        await time.NextPauseAsync();
+        await time.NextPauseAsync();
+        await client.Admin.AlterConfigAsync(ConfigResource.Topic(Topic), "cleanup.policy", "delete");
+        await Wait.UntilAsync(
+            () => Record.ExceptionAsync(async () => await client.SendAsync<string, string>(Topic, null, "probe")),
+            error => error is null);
 
         // Stopping ends the retry backoff. The test clock does not advance, so the final flush cannot time out.
         await service.StopAsync().InTime();
+        Assert.Empty(_data.EnumerateFiles("*", SearchOption.AllDirectories));
 
-        Assert.Contains(
-            "lost: 3 ",
-            Assert.Single(
-                logs.Messages, line => line.Contains($"{Topic} could not be written: ", StringComparison.Ordinal)),
-            StringComparison.Ordinal);
-        using var timeout = new CancellationTokenSource(Wait.Timeout);
-        var names = new List<string?>();
-        await foreach (var record in client.ConsumeAsync<string, string>(
-            Topic, group: "auditors", cancellation: timeout.Token))
+        // A file in the place of the data directory stands for a failed disk.
+        var failedDisk = Path.Combine(_data.FullName, "file");
+        await File.WriteAllTextAsync(failedDisk, "");
+        (trail, service) = await StartServiceAsync(failedDisk, NodePart.Whole);
+        AddDeletion("without a disk");
+        await service.StopAsync().InTime();
+
+        var names = await client.ConsumeAsync<string, string>(Topic, group: "auditors", cancellation: Wait.Token())
+            .Where(record => record.Value != "probe")
+            .Select(record => (string?)JsonNode.Parse(record.Value!)!["data"]!["authorizationInfo"]!["resourceName"])
+            .TakeWhile(name => name != "without a disk")
+            .ToListAsync();
+        Assert.Equal([.. Enumerable.Range(0, Events).Select(number => $"{number}"), "after the restart"], names);
+
+        async Task<(AuditTrail, AuditService)> StartServiceAsync(string directory, NodePart part)
         {
-            names.Add((string?)JsonNode.Parse(record.Value!)!["data"]!["authorizationInfo"]!["resourceName"]);
-            if (names.Count == capacity + 1)
-            {
-                break;
-            }
+            var newTrail = new AuditTrail(Topic, AuditedKinds.Management, time);
+            var newService = new AuditService(
+                newTrail,
+                () => new AuditSpool(newTrail, directory, "cluster", part, logs),
+                () => node.CreateClient(),
+                () => Task.CompletedTask,
+                time,
+                logs);
+            await newService.StartAsync(default);
+            return (newTrail, newService);
         }
 
-        Assert.Equal(["first", .. Enumerable.Range(0, capacity).Select(number => $"{number}")], names);
-
-        void AddDenial(string topic) =>
+        void AddDeletion(string topic) =>
             trail.Add(
                 new AuditEvent.Decision(
                     trail.Now, "kafka.DeleteTopics", Principal.User("alice"), "10.0.0.1", Operation.Delete,
-                    Resource.Topic(topic), IsGranted: false));
+                    Resource.Topic(topic), IsGranted: true));
+    }
+
+    [SkippableFact]
+    public async Task A_full_spool_stops_the_changes_of_users_until_an_administrator_repairs_the_topic()
+    {
+        Skip.IfNot(TestProfile.IsNightly, "It starts a node, and waits for the delay of several requests.");
+        await using var cluster = new InProcessCluster(1) { Modules = NodeModules.All };
+        var node = await cluster.StartAsync(1, join: "", more:
+        [
+            "--registry-listen", "127.0.0.1:0",
+            "--set", $"milena.audit.topic={Topic}",
+            "--set", "authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer",
+            "--set", "super.users=User:ANONYMOUS",
+        ]);
+        await using var administrator = node.CreateClient();
+        await using var user = node.Context.CreateClient("application");
+        await administrator.Admin.CreateTopicAsync("orders");
+        await administrator.Admin.SetScramPasswordAsync("alice", "a secret");
+        await administrator.Admin.CreateAclsAsync(
+            [new AclRule(AclResourceType.Topic, "orders", "Service:application", AclOperation.All)]);
+        await node.WhenAsync(image => image.FindTopic(Topic) is not null);
+        await administrator.Admin.AlterConfigAsync(ConfigResource.Topic(Topic), "max.message.bytes", "100");
+
+        // Names that JSON escapes make each event about 30 kB.
+        var trail = node.Context.Http.Security!.Audit!;
+        var change = new AuditEvent.Decision(
+            trail.Now, "kafka.CreateAcls", Principal.Anonymous, "10.0.0.1", Operation.Alter, Resource.Cluster, true)
+        {
+            About = [.. Enumerable.Repeat(new string('\u0001', 256), 20)],
+        };
+        for (var bytes = 0L; bytes < AuditTrail.FullBytes; bytes += 30_000)
+        {
+            trail.Add(change);
+        }
+
+        await Wait.UntilAsync(() => trail.IsFull);
+        await user.SendAsync("orders", "key", "2 apples");
+        var deletion = user.Admin.DeleteTopicAsync("orders");
+        using var http = new HttpClient { Timeout = Wait.Timeout };
+        var status = await SendAndGetStatusAsync(
+            http, node.AddressOf(RegistryModule.Port)!, HttpMethod.Delete, "/subjects/orders-value", "alice:a secret");
+        Assert.Equal(HttpStatusCode.ServiceUnavailable, status);
+        await Assert.ThrowsAsync<ClientException>(() => deletion);
+        Assert.NotNull(node.Metadata.Current.FindTopic("orders"));
+
+        await administrator.Admin.AlterConfigAsync(ConfigResource.Topic(Topic), "max.message.bytes", "1000000");
+        await Wait.UntilAsync(() => !trail.IsFull);
+        await user.Admin.DeleteTopicAsync("orders");
     }
 
     [Fact]
@@ -200,12 +274,28 @@ public sealed class AuditTests : IDisposable
         // No principal mapping rule matches a subject without a CN.
         Assert.Equal(HttpStatusCode.Unauthorized, await RegisterAsync(node, "O=Acme"));
         await Assert.ThrowsAsync<HttpRequestException>(() => RegisterAsync(node, null));
+
+        // The metrics port takes the same certificates, and a probe needs none.
+        await using var health = await HealthEndpoints.StartAsync(
+            new HostPort("127.0.0.1", 0), node.Context.Configuration, NullLoggerFactory.Instance);
+        health.Node = node.Health;
+        await client.Admin.CreateAclsAsync(
+            [new AclRule(AclResourceType.Cluster, "kafka-cluster", "User:alice", AclOperation.Describe)]);
+        var drain = new Uri(health.Address, "/drain");
+        Assert.Equal(HttpStatusCode.OK, await SendWithCertificateAsync(drain, "CN=Alice,O=Acme"));
+        Assert.Equal(HttpStatusCode.Forbidden, await SendWithCertificateAsync(drain, "CN=Bob,O=Acme"));
+        var probe = new Uri($"http://{health.Address.Authority}/health/live");
+        Assert.Equal(HttpStatusCode.OK, await SendWithCertificateAsync(probe, subject: null));
     }
 
     private static AclRule Rule(AclOperation operation) =>
         new(AclResourceType.Topic, Topic, "User:ANONYMOUS", operation);
 
-    private async Task<HttpStatusCode> RegisterAsync(MilenaNode node, string? subject)
+    private Task<HttpStatusCode> RegisterAsync(MilenaNode node, string? subject) => SendWithCertificateAsync(
+        new Uri(node.AddressOf(RegistryModule.Port)!, "/subjects/orders-value/versions"), subject, """{"schema":"\"int\""}""");
+
+    /// <param name="json">The body of a POST request; null for a GET request.</param>
+    private async Task<HttpStatusCode> SendWithCertificateAsync(Uri address, string? subject, string? json = null)
     {
         using var certificate = subject is null ? null : _certificates.IssueForTls(subject);
         using var handler = new SocketsHttpHandler();
@@ -213,9 +303,9 @@ public sealed class AuditTests : IDisposable
             presented?.Subject == "CN=node";
         handler.SslOptions.ClientCertificates = certificate is null ? [] : [certificate];
         using var http = new HttpClient(handler) { Timeout = Wait.Timeout };
-        using var body = new StringContent("""{"schema":"\"int\""}""", Encoding.UTF8, "application/json");
-        using var response = await http.PostAsync(
-            new Uri(node.AddressOf(RegistryModule.Port)!, "/subjects/orders-value/versions"), body);
+        using var request = new HttpRequestMessage(json is null ? HttpMethod.Get : HttpMethod.Post, address);
+        request.Content = json is null ? null : new StringContent(json, Encoding.UTF8, "application/json");
+        using var response = await http.SendAsync(request);
         return response.StatusCode;
     }
 
