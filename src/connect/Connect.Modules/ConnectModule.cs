@@ -12,9 +12,6 @@ namespace Milena.Connect.Modules;
 /// </param>
 public sealed class ConnectModule(params string[] connectors) : NodeModule
 {
-    /// <summary>The name of the note with <see cref="ConnectServer.ListUnownedConnectors"/>, one in a line.</summary>
-    public const string UnownedConnectorsNote = "unowned-connectors";
-
     private const string PluginPathKey = "milena.connect.plugin-path";
 
     /// <summary>Takes only <c>true</c>, which confines connectors also where nothing else does.</summary>
@@ -89,7 +86,6 @@ public sealed class ConnectModule(params string[] connectors) : NodeModule
             return;
         }
 
-        node.Add(new ServiceNote(UnownedConnectorsNote, service.FormatUnownedConnectors));
         var hasOwnNames = settings.Worker.Keys.Any(key => key.EndsWith(".storage.topic", StringComparison.Ordinal));
         if (node.OwnBroker is null || hasOwnNames)
         {

@@ -22,7 +22,6 @@ internal sealed class ConnectService(
     private MilenaClient? _client;
     private Task _leaving = Task.CompletedTask;
     private TimeSpan? _leaveTimeout;
-    private Func<IEnumerable<string>>? _listUnownedConnectors;
     private Func<IEnumerable<ServiceWarning>>? _listWarnings;
 
     public override string Name => "connect";
@@ -48,10 +47,6 @@ internal sealed class ConnectService(
     /// </summary>
     protected override bool LoadsAtStart => settings.Worker.Count > 0 || settings.Hub.Key is not null;
 
-    /// <summary>Does not load the worker's assembly on a node that has never started it.</summary>
-    public string? FormatUnownedConnectors() =>
-        _listUnownedConnectors is { } list ? string.Join('\n', list()) : null;
-
     public override IEnumerable<ServiceWarning> ListServerWarnings() =>
         [.. base.ListServerWarnings(), .. _listWarnings?.Invoke() ?? []];
 
@@ -72,7 +67,6 @@ internal sealed class ConnectService(
         {
             Server.Open(_client, schemas.Cached(), Node.Cluster.System, Node.Time);
             _leaveTimeout = Server.LeaveTimeout;
-            _listUnownedConnectors = Server.ListUnownedConnectors;
             _listWarnings = Server.ListWarnings;
         }
         catch (ConfigException e)
@@ -125,6 +119,7 @@ internal sealed class ConnectService(
             LogLevel = level,
             Folders = settings.CreateAllowedFolders(Node.Configuration, Node.Http.HasLogins),
             GetUserPermissions = Node.Http.AppliesAcls ? GetUserPermissions : null,
+            DefaultOwner = Node.Configuration.DefaultOwner,
             FindCoordinatorProblem = Node.FindCoordinatorProblem,
             FindPackages = packages.FindAsync,
             Hub = CreateHubOptions(packages),

@@ -183,6 +183,9 @@ public sealed record ConnectOptions
     /// </summary>
     public Func<Requester, HttpCaller>? GetUserPermissions { get; init; }
 
+    /// <summary>Stands in for the owner of a connector that has none; null to let its tasks wait.</summary>
+    public Requester? DefaultOwner { get; init; }
+
     /// <summary>
     /// Given a group ID, returns why the cluster currently cannot confirm the group's membership, or null if it can.
     /// </summary>

@@ -96,22 +96,6 @@ public sealed class ConnectServer : IAsyncDisposable
         _opened.SetResult(worker);
     }
 
-    /// <summary>
-    /// Lists the connectors that keep the worker's permissions although it applies those of owners. A mirror's copy
-    /// does not count until it is taken over.
-    /// </summary>
-    public IEnumerable<string> ListUnownedConnectors()
-    {
-        if (_options.GetUserPermissions is null || !_opened.Task.IsCompletedSuccessfully)
-        {
-            return [];
-        }
-
-        return OpenWorker.Store.Connectors.Values
-            .Where(connector => connector.Owner is null && !connector.Settings.ContainsKey(MirroredConnectors.Token))
-            .Select(connector => connector.Name);
-    }
-
     /// <summary>Lists the worker's topics that have lost records while it was running.</summary>
     public IEnumerable<Model.ServiceWarning> ListWarnings() =>
         _opened.Task.IsCompletedSuccessfully ? OpenWorker.Store.ListWarnings() : [];

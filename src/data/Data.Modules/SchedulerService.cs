@@ -1,8 +1,8 @@
 using System.Collections.Concurrent;
-using System.Net;
 using Microsoft.Extensions.Logging;
 using Milena.Client;
 using Milena.Host;
+using Milena.Host.Configuration;
 using Milena.Host.Modules;
 using Milena.Host.Services;
 using Milena.Metadata.Configs;
@@ -180,18 +180,10 @@ public sealed partial class SchedulerService : INodeService
 
     private string? FindOwnerProblem(SchedulePartition partition, string? storedOwner)
     {
-        Requester owner;
-        if (storedOwner is not null)
+        var owner = storedOwner is null ? _node.Configuration.DefaultOwner : Requester.FromText(storedOwner);
+        if (owner is null)
         {
-            owner = Requester.FromText(storedOwner);
-        }
-        else if (_node.Configuration.SettingsOf<SchedulerSettings>().DefaultOwner is { } defaultOwner)
-        {
-            owner = new Requester(defaultOwner, IPAddress.Loopback.ToString());
-        }
-        else
-        {
-            return $"It has no owner. Write it again, or start the brokers with {SchedulerModule.DefaultOwner}.";
+            return $"It has no owner. Write it again, or start the brokers with {NodeKeys.DefaultOwner}=User:NAME.";
         }
 
         // The permission for a schedule topic includes that for its target.

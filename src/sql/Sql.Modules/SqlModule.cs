@@ -16,9 +16,6 @@ public sealed class SqlModule : NodeModule
     /// <summary>The name of the note with <see cref="SqlServer.FindHeldStatement"/>.</summary>
     public const string HeldStatementNote = "held-statement";
 
-    /// <summary>The name of the note with <see cref="SqlServer.ListUnownedQueries"/>, one in a line.</summary>
-    public const string UnownedQueriesNote = "unowned-queries";
-
     private static readonly SettingSection Server = new("ksql", KeepsPrefix: true);
 
     public static ServicePort Port { get; } = new("sql", "SQL", 8088, "SQL is served over HTTP")
@@ -56,7 +53,6 @@ public sealed class SqlModule : NodeModule
         var service = node.Add(new SqlService(node, settings, node.Get<SchemasService>(), CreateDisk));
         node.Add(new LossyLog("processing log", service.CountLostLogEntries));
         node.Add(new ServiceNote(HeldStatementNote, service.FindHeldStatement));
-        node.Add(new ServiceNote(UnownedQueriesNote, service.FormatUnownedQueries));
         var usesTopic = node.Configuration.AddressOf(Port) is not null
             && !settings.Values.ContainsKey("ksql.queries.file");
         if (usesTopic && (node.OwnBroker is null || settings.Values.ContainsKey("ksql.service.id")))

@@ -22,7 +22,6 @@ internal sealed class SqlService(
     private volatile SqlServer? _stoppingServer;
     private Func<long>? _countLostLogEntries;
     private Func<string?>? _findHeldStatement;
-    private Func<IEnumerable<string>>? _listUnownedQueries;
     private Func<IEnumerable<ServiceWarning>>? _listQueryWarnings;
 
     public override string Name => "sql";
@@ -62,9 +61,6 @@ internal sealed class SqlService(
     /// <inheritdoc cref="CountLostLogEntries"/>
     public string? FindHeldStatement() => _findHeldStatement?.Invoke();
 
-    /// <inheritdoc cref="CountLostLogEntries"/>
-    public string? FormatUnownedQueries() => _listUnownedQueries is { } list ? string.Join('\n', list()) : null;
-
     public override IEnumerable<ServiceWarning> ListServerWarnings() =>
         base.ListServerWarnings().Concat(_listQueryWarnings?.Invoke() ?? []);
 
@@ -88,7 +84,6 @@ internal sealed class SqlService(
         Server.Open(_client, schemas.Current(), schemas.Current);
         _countLostLogEntries = Server.CountLostLogEntries;
         _findHeldStatement = Server.FindHeldStatement;
-        _listUnownedQueries = Server.ListUnownedQueries;
         _listQueryWarnings = Server.ListQueryWarnings;
     }
 
@@ -134,6 +129,7 @@ internal sealed class SqlService(
     {
         NodesHandler = Node.Http.PeerHandler,
         GetUserPermissions = Node.Http.AppliesAcls ? Node.Http.CallerOf : null,
+        DefaultOwner = Node.Configuration.DefaultOwner,
         IdentitySlot = () => Node.IdentitySlot,
         FindCoordinatorProblem = Node.FindCoordinatorProblem,
         ObserveTopicSettings = ObserveTopicSettings,

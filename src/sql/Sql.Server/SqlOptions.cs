@@ -92,6 +92,9 @@ public sealed record SqlOptions
     /// </summary>
     public Func<Requester, HttpCaller>? GetUserPermissions { get; init; }
 
+    /// <summary>Stands in for the owner of a query that has none; null to let it wait.</summary>
+    public Requester? DefaultOwner { get; init; }
+
     /// <summary>
     /// Creates the handler for requests to other nodes. Needed if the system does not trust their certificates.
     /// </summary>

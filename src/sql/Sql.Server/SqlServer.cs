@@ -92,13 +92,6 @@ public sealed partial class SqlServer : IAsyncDisposable
     public string? FindHeldStatement() =>
         _opened.Task.IsCompletedSuccessfully ? _opened.Task.Result.HeldStatement?.ToString() : null;
 
-    /// <summary>Lists the running queries that have no owner, if the server applies the owners' permissions.</summary>
-    public IEnumerable<string> ListUnownedQueries()
-    {
-        var appliesOwners = _options.GetUserPermissions is not null;
-        return appliesOwners && _opened.Task.IsCompletedSuccessfully ? _opened.Task.Result.ListUnownedQueries() : [];
-    }
-
     /// <summary>Lists what this server knows against the results or topics of the queries that it runs.</summary>
     public IEnumerable<ServiceWarning> ListQueryWarnings() =>
         _opened.Task.IsCompletedSuccessfully ? _opened.Task.Result.QueryWarnings : [];

@@ -1,5 +1,6 @@
 using System.Collections;
 using System.Globalization;
+using System.Net;
 using Akka.Configuration;
 using Milena.Host.Child;
 using Milena.Host.Modules;
@@ -8,6 +9,7 @@ using Milena.Host.Telemetry;
 using Milena.Metadata.Controller;
 using Milena.Model;
 using Milena.Replication;
+using Milena.Security;
 using Milena.Settings;
 
 namespace Milena.Host.Configuration;
@@ -47,6 +49,7 @@ public sealed record NodeConfiguration
         ClusterTlsName = ClusterPortSettings.ReadNodeName(settings);
         _fileSettings = given.File.Settings;
         AllowOpenListeners = settings.Flag(NodeKeys.AllowOpenListeners, @default: false);
+        DefaultOwner = ReadDefaultOwner(settings);
         Tier = KafkaSettings.ReadTier(given);
         Audit = AuditSettings.Read(settings);
         Kafka = KafkaSettings.Complete(given, NodeId, Audit);
@@ -158,6 +161,11 @@ public sealed record NodeConfiguration
 
     /// <summary>Whether a listener that other machines can reach may accept unauthenticated clients.</summary>
     public bool AllowOpenListeners { get; }
+
+    /// <summary>
+    /// Stands in for the owner of a connector, query, schedule or mirror that has none; null to let such work wait.
+    /// </summary>
+    public Requester? DefaultOwner { get; }
 
     /// <summary>Whether a listener needs a login, or an authorizer is set. All other ports then need a login.</summary>
     public bool IsSecured =>
@@ -300,6 +308,22 @@ public sealed record NodeConfiguration
         }
 
         return WithNodeId(nodeId) with { Part = NodePart.Child, Heap = null, Addresses = addresses };
+    }
+
+    private static Requester? ReadDefaultOwner(IReadOnlyDictionary<string, string> settings)
+    {
+        if (settings.GetValueOrDefault(NodeKeys.DefaultOwner) is not { Length: > 0 } text)
+        {
+            return null;
+        }
+
+        var owner = Principal.Parse(text);
+        if (owner.Name.Length == 0 || owner != Principal.User(owner.Name))
+        {
+            throw new StartupException($"'{text}' is no value for {NodeKeys.DefaultOwner}: it takes User:NAME.");
+        }
+
+        return new Requester(owner, IPAddress.Loopback.ToString());
     }
 
     /// <summary>

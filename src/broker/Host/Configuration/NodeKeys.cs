@@ -61,6 +61,9 @@ public static class NodeKeys
     public const string LogFormat = "milena.log-format";
     public const string AllowOpenListeners = "milena.allow-open-listeners";
 
+    /// <summary>The user whose permissions apply to work that has no owner.</summary>
+    public const string DefaultOwner = "milena.default-owner";
+
     /// <summary>Takes only <c>true</c>, which files from <c>milena secure init</c> have.</summary>
     public const string StrictSecurity = "milena.security.strict";
 
@@ -97,7 +100,7 @@ public static class NodeKeys
         ClusterLogin, ClusterTlsName, RemotingListener,
         TierUrl, .. TierSettings.Keys,
         LogLevel, LogFormat, Loggers, AllowOpenListeners, ClusterTls, HttpAuthentication, HttpTls, HttpAllowedHosts,
-        AuditTopic, AuditEvents, StrictSecurity,
+        AuditTopic, AuditEvents, StrictSecurity, DefaultOwner,
         .. DurabilitySettings.Keys,
     ];
 }

@@ -16,9 +16,13 @@ internal sealed class ConnectorOwner(HttpCaller? user)
     public static ConnectorOwner Unrestricted { get; } = new(user: null);
 
     /// <summary>The form in which the config topic stores an owner.</summary>
-    /// <returns>Null without a login, and for a service such as a mirror, whose permissions do not last.</returns>
+    /// <returns>Null without a login, and for a service, which owns nothing.</returns>
     public static string? Format(HttpCaller? caller) =>
         caller is null || caller.Principal.Type == Principal.ServiceType ? null : caller.Requester.ToString();
+
+    public static OwnerDeniedException CreateMissingError(ConnectorConfig connector) => new(
+        "The connector waits for an owner. Start the nodes with milena.default-owner=User:NAME, "
+            + $"or become its owner: milena connect resume {connector.Name}");
 
     /// <summary>Checks what the settings name. A source's topics are known only after its transforms.</summary>
     /// <inheritdoc cref="Require" path="/exception"/>

@@ -348,7 +348,7 @@ internal sealed class ConnectorEndpoints(ConnectRequests requests)
         var isSink = ConnectRequests.GetConnectorType(worker, settings) == PluginKinds.NameOf(PluginKind.Sink);
         try
         {
-            worker.Dependencies.GetOwner(owner).CheckSettings(worker.Dependencies.Resolve(settings), isSink);
+            worker.Dependencies.FindOwner(owner)?.CheckSettings(worker.Dependencies.Resolve(settings), isSink);
         }
         catch (OwnerDeniedException e)
         {

@@ -36,6 +36,11 @@ internal sealed class StateEndpoints(ConnectRequests requests)
             await MirroredConnectors.TakeOwnershipAsync(context, worker, connector);
         }
 
+        if (target == TargetState.Started)
+        {
+            await AssignMissingOwnerAsync(context, worker, connector);
+        }
+
         await worker.Store.WriteConfigsAsync(
             [ConfigReplay.CreateTargetRecord(connector.Name, target)], context.RequestAborted);
         var status = isStopping ? StatusCodes.Status204NoContent : StatusCodes.Status202Accepted;
@@ -150,6 +155,20 @@ internal sealed class StateEndpoints(ConnectRequests requests)
             connector,
             FindRedaction(context, worker, connector),
             withRates: ConnectRequests.ReadQueryFlag(context, "rates"));
+
+    /// <summary>Makes the caller the owner of a connector that waits for one.</summary>
+    private static async Task AssignMissingOwnerAsync(HttpContext context, Worker worker, ConnectorConfig connector)
+    {
+        // A mirror's copy has got its owner as it lost the token.
+        var waitsForOwner = worker.Dependencies.FindOwner(connector.Owner) is null
+            && !connector.Settings.ContainsKey(MirroredConnectors.Token);
+        if (waitsForOwner && ConnectorOwner.Format(context.Caller()) is { } owner)
+        {
+            await worker.Store.WriteConfigsAsync(
+                [ConfigReplay.CreateConnectorRecord(connector.Name, connector.Settings, owner)],
+                context.RequestAborted);
+        }
+    }
 
     private static Func<PluginStatus, PluginStatus>? FindRedaction(
         HttpContext context, Worker worker, ConnectorConfig connector) =>

@@ -68,8 +68,8 @@ internal sealed record WorkerDependencies(
     /// <inheritdoc cref="ConnectOptions.Folders"/>
     public AllowedFolders? Folders { get; init; }
 
-    /// <summary>Returns the permissions of a <see cref="ConnectorConfig.Owner"/>.</summary>
-    public Func<string?, ConnectorOwner> GetOwner { get; init; } = _ => ConnectorOwner.Unrestricted;
+    /// <summary>Returns the permissions of a <see cref="ConnectorConfig.Owner"/>; null if one is missing.</summary>
+    public Func<string?, ConnectorOwner?> FindOwner { get; init; } = _ => ConnectorOwner.Unrestricted;
 
     public JobSecrets Secrets { get; init; } = new();
 

@@ -88,7 +88,7 @@ internal sealed partial class Worker : IAsyncDisposable
             Drops = _drops,
             Rates = _rates,
             Folders = options.Folders,
-            GetOwner = GetOwner,
+            FindOwner = FindOwner,
             Secrets = _publisher.Secrets,
             Committed = Store.NotifyCommitted,
         });
@@ -188,14 +188,15 @@ internal sealed partial class Worker : IAsyncDisposable
         await Store.DisposeAsync();
     }
 
-    private ConnectorOwner GetOwner(string? owner)
+    private ConnectorOwner? FindOwner(string? storedOwner)
     {
-        if (owner is null || _options.GetUserPermissions is not { } getPermissions)
+        if (_options.GetUserPermissions is not { } getPermissions)
         {
             return ConnectorOwner.Unrestricted;
         }
 
-        return new ConnectorOwner(getPermissions(Requester.FromText(owner)));
+        var owner = storedOwner is null ? _options.DefaultOwner : Requester.FromText(storedOwner);
+        return owner is null ? null : new ConnectorOwner(getPermissions(owner));
     }
 
     private PluginCatalog CreatePluginCatalog()

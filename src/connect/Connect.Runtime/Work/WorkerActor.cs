@@ -181,7 +181,7 @@ internal sealed partial class WorkerActor : ReceiveActor
                 _dependencies)
             {
                 Version = connector.TasksVersion,
-                Owner = _dependencies.GetOwner(connector.Owner),
+                Owner = _dependencies.FindOwner(connector.Owner) ?? throw ConnectorOwner.CreateMissingError(connector),
             });
     }
 

@@ -205,8 +205,6 @@ public sealed class AlertsService(AlertSettings settings, NodeContext node, Time
             Queries = queries.Select(QueryFacts.Of),
             HeldStatement = node.Get<WorkService>().FindHeldStatement(),
             ServiceWarnings = node.Get<WorkService>().ListWarnings(),
-            UnownedConnectors = node.Get<WorkService>().ListUnownedConnectors(),
-            UnownedQueries = node.Get<WorkService>().ListUnownedQueries(),
         };
     }
 

@@ -116,8 +116,6 @@ internal sealed class NodeReporter(
             Limits = limits,
             Process = usage.ReadProcess(),
             SecurityGaps = FindSecurityGaps(),
-            UnownedConnectors = work.ListUnownedConnectors(),
-            UnownedQueries = work.ListUnownedQueries(),
             LostLogEntries = losses.Find(),
             HeldStatement = work.FindHeldStatement(),
             ServiceWarnings = work.ListWarnings(),

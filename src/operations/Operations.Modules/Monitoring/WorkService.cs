@@ -35,12 +35,6 @@ internal sealed class WorkService : INodeService
     /// <inheritdoc cref="NodeReport.HeldStatement"/>
     public string? FindHeldStatement() => _node.ReadNote(SqlModule.HeldStatementNote);
 
-    /// <inheritdoc cref="NodeReport.UnownedConnectors"/>
-    public string[] ListUnownedConnectors() => ReadNoteLines(ConnectModule.UnownedConnectorsNote);
-
-    /// <inheritdoc cref="NodeReport.UnownedQueries"/>
-    public string[] ListUnownedQueries() => ReadNoteLines(SqlModule.UnownedQueriesNote);
-
     /// <inheritdoc cref="NodeReport.ServiceWarnings"/>
     public IReadOnlyList<ServiceWarning> ListWarnings() =>
         [.. _node.ListServiceWarnings().OrderBy(warning => warning.IsNotice).Take(MaxWarnings)];
@@ -52,9 +46,6 @@ internal sealed class WorkService : INodeService
         _disposeHandler?.Invoke();
         return Task.CompletedTask;
     }
-
-    private string[] ReadNoteLines(string name) =>
-        _node.ReadNote(name)?.Split('\n', StringSplitOptions.RemoveEmptyEntries) ?? [];
 
     private WorkReader CreateReader()
     {

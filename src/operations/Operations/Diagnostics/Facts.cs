@@ -55,14 +55,6 @@ public sealed record Facts
     /// <summary>As <see cref="NodeReport.ServiceWarnings"/>, for a node without a broker that checks itself.</summary>
     public IReadOnlyList<ServiceWarning> ServiceWarnings { get; init; } = [];
 
-    /// <summary>
-    /// As <see cref="NodeReport.UnownedConnectors"/>, for a node without a broker that checks itself.
-    /// </summary>
-    public IReadOnlyList<string> UnownedConnectors { get; init; } = [];
-
-    /// <summary>As <see cref="NodeReport.UnownedQueries"/>, for a node without a broker that checks itself.</summary>
-    public IReadOnlyList<string> UnownedQueries { get; init; } = [];
-
     public Listing<MirrorStatus> Mirrors { get; init; } = new([]);
 
     /// <summary>The losses in the metadata that no operator has acknowledged, the oldest first.</summary>

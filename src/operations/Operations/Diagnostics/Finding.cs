@@ -133,7 +133,6 @@ public static class Checks
     [
         new OpenListeners(),
         new SecuritySetup(),
-        new UnownedWork(),
         new FileSystems(),
         new UnfinishedAuthorityChange(),
         new UnfinishedPasswordChange(),

@@ -122,12 +122,6 @@ public sealed record NodeReport
     /// <summary>Null if the node is too old to report them.</summary>
     public Security.SecurityGaps? SecurityGaps { get; init; }
 
-    /// <summary>The connectors without an owner; empty without ACLs.</summary>
-    public IReadOnlyList<string> UnownedConnectors { get; init; } = [];
-
-    /// <summary>The running queries without an owner; empty without ACLs.</summary>
-    public IReadOnlyList<string> UnownedQueries { get; init; } = [];
-
     /// <summary>The node's wall clock when it wrote the report; null if the node is too old to report it.</summary>
     public DateTimeOffset? Clock { get; init; }
 

@@ -3,9 +3,6 @@ using Milena.Model;
 namespace Milena.Operations.Diagnostics;
 
 /// <summary>Reports what the nodes' services warn of, once for all nodes that see the same problem.</summary>
-/// <remarks>
-/// A node without a broker also reports its work without an owner here, because <c>milena doctor</c> cannot see it.
-/// </remarks>
 internal sealed class ServiceWarnings : ICheck
 {
     public IEnumerable<Finding> Check(Facts facts) =>
@@ -13,8 +10,7 @@ internal sealed class ServiceWarnings : ICheck
             .Concat(facts.ServiceWarnings)
             .Where(warning => !warning.IsNotice)
             .DistinctBy(warning => warning.About)
-            .Select(ToFinding)
-            .Concat(UnownedWork.DescribeWork(facts.UnownedConnectors, facts.UnownedQueries));
+            .Select(ToFinding);
 
     private static Finding ToFinding(ServiceWarning warning) => new(Danger.Warning, warning.Problem, warning.Remedy)
     {

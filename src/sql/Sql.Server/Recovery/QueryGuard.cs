@@ -31,7 +31,9 @@ internal sealed partial class QueryGuard(
     private readonly string _group = options.GroupOf(query);
     private readonly ChangeSignal _checkRequested = new();
     private readonly FileQueryTopics? _fileTopics = catalog.CanRecover ? null : new(options, logger);
-    private readonly QueryOwners _owners = new(options.GetUserPermissions);
+
+    /// <summary>Null for the queries of a file. They are part of the node's configuration, and need no owner.</summary>
+    private readonly QueryOwners? _owners = catalog.CanRecover ? new(options) : null;
     private volatile bool _isChecking = true;
     private volatile WorkHealth? _hold;
 
@@ -50,7 +52,7 @@ internal sealed partial class QueryGuard(
     {
         while (true)
         {
-            if (_owners.FindDenial(query) is { } denial)
+            if (_owners?.FindDenial(query) is { } denial)
             {
                 throw new SqlException(denial);
             }
@@ -289,7 +291,7 @@ internal sealed partial class QueryGuard(
     }
 
     private async Task<bool> MayContinueAsync(CancellationToken cancellation) =>
-        _owners.FindDenial(query) is null
+        _owners?.FindDenial(query) is null
         && await FindHoldAsync(isRunning: true, cancellation) is null
         && !await HasMismatchAsync(cancellation);
 

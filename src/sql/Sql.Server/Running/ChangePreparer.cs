@@ -46,7 +46,7 @@ internal sealed class ChangePreparer(
         }
 
         change = await AddClusterStateAsync(change, before, cancellation);
-        return new QueryOwners(options.GetUserPermissions).AssignOwner(change, rights.Caller, before);
+        return new QueryOwners(options).AssignOwner(change, rights.Caller, before);
     }
 
     public EditCatalog PrepareEdits(

@@ -8,8 +8,7 @@ namespace Milena.Sql.Server.Running;
 /// Ties a persistent query to the user who created it. The query runs with the service's client, and only while its
 /// owner may read its sources and write its sink.
 /// </summary>
-/// <param name="getPermissions">See <see cref="SqlOptions.GetUserPermissions"/>.</param>
-internal sealed class QueryOwners(Func<Requester, HttpCaller>? getPermissions)
+internal sealed class QueryOwners(SqlOptions options)
 {
     /// <summary>
     /// Makes the user the owner of a new query. RESUME passes a query on only if the user can run it, and it has no
@@ -35,12 +34,19 @@ internal sealed class QueryOwners(Func<Requester, HttpCaller>? getPermissions)
     /// <returns>Why the query must not run; null if it may.</returns>
     public string? FindDenial(Plan query)
     {
-        if (query.Owner is null || getPermissions is null)
+        if (options.GetUserPermissions is not { } getPermissions)
         {
             return null;
         }
 
-        var owner = getPermissions(Requester.FromText(query.Owner));
+        var requester = query.Owner is null ? options.DefaultOwner : Requester.FromText(query.Owner);
+        if (requester is null)
+        {
+            return "The query waits for an owner. Start the nodes with milena.default-owner=User:NAME, "
+                + $"or become its owner: PAUSE {query.Id}; RESUME {query.Id};";
+        }
+
+        var owner = getPermissions(requester);
         if (FindMissingPermission(owner, query) is not var (operation, topic))
         {
             return null;
@@ -52,7 +58,7 @@ internal sealed class QueryOwners(Func<Requester, HttpCaller>? getPermissions)
 
     private bool MayTakeOver(HttpCaller user, Plan query)
     {
-        var lacksOwner = query.Owner is null && getPermissions is not null;
+        var lacksOwner = query.Owner is null && options.GetUserPermissions is not null;
         return (lacksOwner || FindDenial(query) is not null) && FindMissingPermission(user, query) is null;
     }
 

@@ -196,11 +196,6 @@ internal sealed partial class SqlNode : IAsyncDisposable
     /// <inheritdoc cref="StatementApplier.Outcomes"/>
     public IReadOnlyDictionary<string, Outcome> Outcomes => _applier.Outcomes;
 
-    /// <summary>Leaves out the queries of a file, which no user can take over.</summary>
-    public IEnumerable<string> ListUnownedQueries() => _catalog.Queries
-        .Where(query => _catalog.CanRecover && query is { Owner: null, IsPaused: false })
-        .Select(query => query.Id);
-
     /// <summary>Completes when all statements that existed at startup are applied.</summary>
     public Task WhenReadyAsync(CancellationToken cancellation) => _ready.Task.WaitAsync(cancellation);
 

@@ -328,7 +328,7 @@ public sealed class DeliveryTests(SchedulerNode node) : IClassFixture<SchedulerN
             await topic.WaitForStatusAsync(cluster[1], status => status.Problem?.Contains("has no owner") == true);
         }
 
-        await using var owned = await RestartAsync("--set", "milena.schedules.default-owner=User:ANONYMOUS");
+        await using var owned = await RestartAsync("--set", "milena.default-owner=User:ANONYMOUS");
         Assert.Equal("old", (await new ScheduledTopic(owned, "later", "now").ReceiveAsync(1))[0].Value);
 
         async Task<MilenaClient> RestartAsync(params string[] more)

@@ -1,5 +1,6 @@
 using System.Net;
 using System.Net.Sockets;
+using System.Text.RegularExpressions;
 using Milena.Client;
 using Milena.Operations.Diagnostics;
 using Milena.Support;
@@ -57,34 +58,60 @@ public sealed class AccessAdviceTests : IDisposable
         await alerts.AllClearedAsync();
     }
 
-    [SkippableFact]
-    public async Task Work_from_before_the_logins_is_named_until_a_user_takes_it_over()
+    [SkippableTheory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public async Task Work_from_before_the_ACLs_waits_for_an_owner_and_skips_nothing(bool setsDefaultOwner)
     {
         Skip.IfNot(TestProfile.IsNightly, NightlyOnlyReason);
+        var file = Path.Combine(_files.Folder, "copy");
         _commands.AddServices();
         _node.Start();
         await _commands.SucceedAsync("""
-            sql -e "CREATE STREAM orders (n INT) WITH (KAFKA_TOPIC='orders', VALUE_FORMAT='JSON', PARTITIONS=1);
+            sql -e "CREATE STREAM orders (n STRING) WITH (KAFKA_TOPIC='orders', VALUE_FORMAT='KAFKA', PARTITIONS=1);
             CREATE STREAM copies AS SELECT * FROM orders;"
             """);
         await _commands.SucceedAsync(
-            "connect apply copy --set connector.class=FileStreamSink --set topics=orders "
-                + $"--set 'file={Path.Combine(_files.Folder, "copy")}'");
+            "connect apply copy --set connector.class=FileStreamSink --set topics=COPIES "
+                + $"--set value.converter=org.apache.kafka.connect.storage.StringConverter --set 'file={file}'");
         _node.Stop();
 
-        Start(
+        string[] secured =
+        [
             "milena.services.child-process=true",
             "sasl.jaas.config=org.apache.kafka.common.security.plain.PlainLoginModule required user_admin=secret;",
-            $"milena.connect.files.folders={_files.Folder}");
-        var login = _files.Write("admin.properties", "basic.auth.user.info=admin:secret");
-        foreach (var problem in new[] { "These connectors have no owner", "These queries have no owner" })
+            $"milena.connect.files.folders={_files.Folder}",
+        ];
+        Start(secured);
+        await using var client = MilenaClient.Connect(_node.Address);
+        await client.SendAsync<string, string>("orders", null, "meanwhile");
+        var login = $"--config '{_files.Write("admin.properties", "basic.auth.user.info=admin:secret")}'";
+        var ofConnector = await WaitForAdviceAsync($"connect status copy {login}", "milena (connect resume copy)");
+        var ofQuery = await WaitForAdviceAsync($"sql -e 'SHOW QUERIES EXTENDED;' {login}", @"(PAUSE \w+; RESUME \w+;)");
+        Assert.Equal(0, (await client.Admin.ListOffsetsAsync("COPIES", OffsetSpec.Latest))[0].Offset);
+
+        if (setsDefaultOwner)
         {
-            var finding = await WaitForFindingAsync(problem);
-            await _commands.SucceedAsync($"{finding.Split(": milena ")[1]} --config '{login}'");
+            _node.Stop();
+            Start([.. secured, "milena.default-owner=User:admin"]);
+        }
+        else
+        {
+            await _commands.SucceedAsync($"{ofConnector} {login}");
+            await _commands.SucceedAsync($"sql -e '{ofQuery}' {login}");
         }
 
         await Wait.UntilAsync(
-            () => _commands.RunAsync("doctor"), run => !run.Output.Contains("no owner", StringComparison.Ordinal));
+            async () => File.Exists(file) ? await File.ReadAllTextAsync(file) : "", text => text == "meanwhile\n");
+    }
+
+    /// <returns>The pattern's first group.</returns>
+    private async Task<string> WaitForAdviceAsync(string command, string pattern)
+    {
+        var advice = new Regex($"waits for an owner.*{pattern}");
+        var run = await Wait.UntilAsync(
+            () => _commands.RunAsync(command), result => advice.IsMatch(result.Output), result => $"{result}");
+        return advice.Match(run.Output).Groups[1].Value;
     }
 
     private void Start(params string[] settings)
