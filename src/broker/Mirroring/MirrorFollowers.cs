@@ -115,7 +115,7 @@ public sealed class MirrorFollowers(ReplicaHost replicas, MetadataStore metadata
     {
         foreach (var (name, source) in _sources.ToList())
         {
-            if (mirrors.ByName.GetValueOrDefault(name) is not { IsPaused: false } mirror
+            if (mirrors.ByName.GetValueOrDefault(name) is not { IsSuspended: false } mirror
                 || !source.MatchesMirror(mirror))
             {
                 _sources.Remove(name);

@@ -21,6 +21,7 @@ public interface IMirrorHost
 }
 
 /// <param name="Settings">The mirror's settings, including secrets.</param>
+/// <param name="IsPaused">Whether the mirror is paused, or waits for an owner.</param>
 /// <param name="Topics">The mirrored topics, without per-partition progress.</param>
 /// <param name="Deleted">The mirrored topics that were deleted in this cluster.</param>
 public sealed record StoredMirror(

@@ -24,6 +24,7 @@ public sealed class AlterMirrorHandler(BrokerContext broker) : GuardedApiHandler
         "topics", "topics.exclude", "groups", "groups.exclude", "access", "schemas.url", "connect.url",
         "sql.service.id", "max.bytes.per.second",
         "switch.quiet.ms", "groups.wait.ms", "groups.readers", "groups.writers", "back.without.forks", "source.standby",
+        MirrorImage.OwnerSetting,
     ];
 
     protected override async ValueTask<IResponseMessage?> HandleAsync(
@@ -38,6 +39,25 @@ public sealed class AlterMirrorHandler(BrokerContext broker) : GuardedApiHandler
         if (action == MirrorAction.Truncate && !MayDeleteRecords(context, request))
         {
             return CreateErrorResponse(ErrorCode.TopicAuthorizationFailed, "A truncation needs Delete on the topic.");
+        }
+
+        if (action is MirrorAction.Start or MirrorAction.Change)
+        {
+            SetOwner(context, request);
+        }
+        else if (NeedsNewOwner(action, request))
+        {
+            var takeover = new AlterMirrorRequest
+            {
+                Mirror = request.Mirror,
+                Action = (sbyte)MirrorAction.Change,
+                TimeoutMs = request.TimeoutMs,
+            };
+            SetOwner(context, takeover);
+            if (await ForwardToControllerAsync(takeover) is { ErrorCode: not ErrorCode.None } failed)
+            {
+                return failed;
+            }
         }
 
         if (!NeedsSourceCheck(action, request))
@@ -89,6 +109,23 @@ public sealed class AlterMirrorHandler(BrokerContext broker) : GuardedApiHandler
         MirrorAction.Change => request.Settings.Exists(setting => !LocalSettings.Contains(setting.Name)),
         _ => false,
     };
+
+    /// <summary>Names the request's user as the owner, in place of any from the client.</summary>
+    private static void SetOwner(RequestContext context, AlterMirrorRequest request)
+    {
+        request.Settings.RemoveAll(setting => setting.Name == MirrorImage.OwnerSetting);
+        if (context.Authorizer is not AllowAllAuthorizer)
+        {
+            var owner = new Requester(context.Connection.Principal, context.Connection.Host);
+            request.Settings.Add(new() { Name = MirrorImage.OwnerSetting, Value = owner.ToString() });
+        }
+    }
+
+    /// <summary>A user who resumes or moves a waiting mirror takes it over, so a failover stays one command.</summary>
+    private bool NeedsNewOwner(MirrorAction action, AlterMirrorRequest request) =>
+        action is MirrorAction.Resume or MirrorAction.Switch or MirrorAction.Return or MirrorAction.SetAside
+        && !request.ValidateOnly
+        && broker.Image.Mirrors.ByName.GetValueOrDefault(request.Mirror)?.OwnerProblem is not null;
 
     private string? ValidateSource(MirrorSource source, MirrorImage? mirror, MirrorAction action)
     {

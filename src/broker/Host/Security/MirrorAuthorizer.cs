@@ -6,8 +6,7 @@ namespace Milena.Host;
 /// <summary>Grants the mirror service the permissions that it needs in this cluster, in addition to the ACLs.</summary>
 /// <remarks>
 /// The permissions are kept minimal, because any principal with ClusterAction can log in as a service. Nothing is
-/// granted while no mirror exists. The service may change ACLs, users and quotas only while a mirror copies them, or
-/// copies connectors, which requires the same permission.
+/// granted while no mirror exists. The service may change ACLs, users and quotas only while a mirror copies them.
 /// </remarks>
 public sealed class MirrorAuthorizer(IAuthorizer rules, MetadataStore metadata, string? auditTopic) : IAuthorizer
 {
@@ -43,11 +42,6 @@ public sealed class MirrorAuthorizer(IAuthorizer rules, MetadataStore metadata, 
         };
     }
 
-    private static bool IsNeededOnCluster(IEnumerable<MirrorImage> mirrors, Operation operation) => operation switch
-    {
-        Operation.Alter =>
-            mirrors.Any(mirror => mirror.Settings.CopiesAccess || mirror.Settings.ConnectUrl is not null),
-        Operation.AlterConfigs => mirrors.Any(mirror => mirror.Settings.CopiesAccess),
-        _ => false,
-    };
+    private static bool IsNeededOnCluster(IEnumerable<MirrorImage> mirrors, Operation operation) =>
+        operation is Operation.Alter or Operation.AlterConfigs && mirrors.Any(mirror => mirror.Settings.CopiesAccess);
 }

@@ -90,7 +90,7 @@ public static class MirrorDecisions
         if (existing is not null)
         {
             // The same request again: its first response may have been lost.
-            if (existing.Settings.Equals(settings))
+            if (WithoutOwner(existing.Settings).Equals(WithoutOwner(settings)))
             {
                 return Accept(records: [], topics: []);
             }
@@ -129,8 +129,14 @@ public static class MirrorDecisions
             return Reject(ErrorCode.InvalidConfig, problem);
         }
 
-        return ValidateAndStoreMirror(image, mirror with { Settings = settings });
+        // The broker has just authorized the user who makes the change, and who now owns the mirror.
+        var hasNewOwner = request.Settings.Exists(setting => setting.Name == MirrorImage.OwnerSetting);
+        var marks = hasNewOwner ? mirror.Marks.Remove(MirrorImage.OwnerProblemMark) : mirror.Marks;
+        return ValidateAndStoreMirror(image, mirror with { Settings = settings, Marks = marks });
     }
+
+    private static MirrorSettings WithoutOwner(MirrorSettings settings) =>
+        settings.With([new(MirrorImage.OwnerSetting, null)]);
 
     private static Decision ValidateAndStoreMirror(MetadataImage image, MirrorImage mirror)
     {

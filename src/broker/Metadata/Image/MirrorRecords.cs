@@ -46,7 +46,7 @@ internal static class MirrorRecords
                 ? ReadMirror(name, values, old)
                 : null;
             mirrors = mirror is null ? mirrors.Remove(name) : mirrors.SetItem(name, mirror);
-            if (old?.IsPaused != mirror?.IsPaused)
+            if (old?.IsSuspended != mirror?.IsSuspended)
             {
                 // Topics inherit the pause of their mirror.
                 topicsToReload.UnionWith(before.TopicsOf(name).Select(topic => topic.Id));
@@ -239,7 +239,7 @@ internal static class MirrorRecords
             (MirrorState)ParseNumber(values.GetValueOrDefault("state", "0")),
             (int)ParseNumber(values.GetValueOrDefault("epoch", "0")),
             values.ContainsKey("forced"),
-            values.ContainsKey("paused") || mirrors.GetValueOrDefault(mirror) is { IsPaused: true })
+            values.ContainsKey("paused") || mirrors.GetValueOrDefault(mirror) is { IsSuspended: true })
         {
             Name = values.GetValueOrDefault("name", ""),
             Since = DateTimeOffset.FromUnixTimeMilliseconds(ParseNumber(values.GetValueOrDefault("since", "0"))),

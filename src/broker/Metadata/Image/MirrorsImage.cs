@@ -50,6 +50,20 @@ public sealed record MirrorsImage(
 
 public sealed record MirrorImage(string Name, MirrorSettings Settings, string SourceClusterId, bool IsPaused)
 {
+    /// <summary>
+    /// The setting with the user who last started or changed the mirror. Only a broker with an authorizer writes it.
+    /// </summary>
+    public const string OwnerSetting = "owner";
+
+    /// <summary>The key of <see cref="OwnerProblem"/> in <see cref="Marks"/>.</summary>
+    public const string OwnerProblemMark = "owner-problem";
+
+    /// <summary>Why the mirror waits for an owner who may run it; null if it has one.</summary>
+    public string? OwnerProblem => Marks.GetValueOrDefault(OwnerProblemMark);
+
+    /// <summary>Whether the mirror copies nothing, because it is paused or waits for an owner.</summary>
+    public bool IsSuspended => IsPaused || OwnerProblem is not null;
+
     /// <summary>The mirrored topics that were deleted in this cluster. The mirror does not create them again.</summary>
     public ImmutableSortedSet<string> Deleted { get; init; } = [];
 
@@ -60,7 +74,7 @@ public sealed record MirrorImage(string Name, MirrorSettings Settings, string So
 /// <param name="SourceTopicId">Empty if the source has no topic ids.</param>
 /// <param name="Epoch">Grows by one with each change of <paramref name="State"/>.</param>
 /// <param name="IsForced">Whether the topic's cutover proceeds without contacting the source cluster.</param>
-/// <param name="IsPaused">Whether the topic or its mirror is paused.</param>
+/// <param name="IsPaused">Whether the topic is paused, or its mirror is suspended.</param>
 public sealed record MirroredTopic(
     Guid Id, string Mirror, Guid SourceTopicId, MirrorState State, int Epoch, bool IsForced, bool IsPaused)
 {

@@ -74,7 +74,7 @@ internal sealed class MirrorHost(MetadataStore metadata, ControllerClient contro
             topic.Epoch, topic.Since,
             topic.IsForced, topic.IsPaused, topic.Note, topic.SwitchOffsets, topic.Marks, []));
         return new StoredMirror(
-            mirror.Name, mirror.Settings, mirror.SourceClusterId, mirror.IsPaused, [.. topics], mirror.Deleted,
+            mirror.Name, mirror.Settings, mirror.SourceClusterId, mirror.IsSuspended, [.. topics], mirror.Deleted,
             mirror.Marks);
     }
 }

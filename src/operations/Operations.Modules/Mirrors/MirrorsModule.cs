@@ -5,6 +5,7 @@ using Milena.Host.Modules;
 using Milena.Operations.Mirrors;
 using Milena.Operations.Mirrors.Services;
 using Milena.Platform;
+using Milena.Security;
 using Milena.Sql.Modules;
 
 namespace Milena.Operations.Modules.Mirrors;
@@ -31,29 +32,31 @@ public sealed class MirrorsModule : NodeModule
     /// <summary>
     /// Creates the copiers that depend on this node's other services. Each supervisor gets a new set.
     /// </summary>
-    internal static IEnumerable<IMirrorCopier> CreateCopiers(NodeContext node) =>
+    /// <param name="owner">The mirror's owner, who also owns the copied connectors and queries.</param>
+    internal static IEnumerable<IMirrorCopier> CreateCopiers(NodeContext node, Requester? owner) =>
     [
         new SchemaCopier(GetSourceRegistries(node)),
-        new ConnectorCopier(() => OpenWorker(node)),
+        new ConnectorCopier(() => OpenWorker(node, owner)),
         new StatementCopier(
             node.Configuration.FindSettings<SqlSettings>()?.Values ?? new Dictionary<string, string>(),
-            node.Get<SchemasService>().Open),
+            node.Get<SchemasService>().Open,
+            owner),
     ];
 
     internal static SourceRegistries GetSourceRegistries(NodeContext node) =>
         (SourceRegistries)node.Get<Lazy<IRegistryMirrors>>().Value;
 
     /// <returns>
-    /// A client of this node's Connect worker, with the rights of mirrors. Null while there is no worker.
+    /// A client of this node's Connect worker, with the rights of the mirror's owner. Null while there is no worker.
     /// </returns>
-    private static HttpClient? OpenWorker(NodeContext node)
+    private static HttpClient? OpenWorker(NodeContext node, Requester? owner)
     {
         if (node.EndpointOf(ConnectModule.Port.Key)?.Address is not { } address)
         {
             return null;
         }
 
-        var handler = node.Http.HandlerFor(MirrorAuthorizer.ServiceName)
+        var handler = node.Http.HandlerFor(owner ?? NodeContext.RequesterOf(MirrorAuthorizer.ServiceName))
             ?? HttpClientFactory.CreateHandler(HttpHandlerOptions.RuntimeDefaults);
         return HttpClientFactory.CreateClient(handler, new HttpClientOptions { BaseAddress = address });
     }

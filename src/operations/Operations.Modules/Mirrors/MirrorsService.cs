@@ -29,7 +29,7 @@ internal sealed class MirrorsService(NodeContext node, LocalBroker broker)
     private const int MaxTextLength = 2000;
     private const string LogCategory = "Milena.Mirrors";
 
-    /// <summary>How soon a change of the quorum's leader is noticed.</summary>
+    /// <summary>How soon a change of the quorum's leader, or of an owner's permissions, is noticed.</summary>
     private static readonly TimeSpan LeadershipPollInterval = TimeSpan.FromMilliseconds(500);
 
     private readonly CancellationTokenSource _stopping = new();
@@ -112,8 +112,18 @@ internal sealed class MirrorsService(NodeContext node, LocalBroker broker)
 
     public List<DescribeMirrorsResponse.Round> RoundsOf(string mirror)
     {
-        var rounds = _supervisors.GetValueOrDefault(mirror)?.Rounds ?? [];
-        return [.. rounds.Select(ToResponseRound)];
+        if (!_supervisors.TryGetValue(mirror, out var supervisor))
+        {
+            return [];
+        }
+
+        // Unlike a pause, this wait is a failure, for which the status and the alerts look in the rounds.
+        if (broker.Metadata.Current.Mirrors.ByName.GetValueOrDefault(mirror)?.OwnerProblem is { } problem)
+        {
+            return [ToResponseRound(new MirrorRound(RoundKinds.Topics, Age: null, problem, Notes: []))];
+        }
+
+        return [.. supervisor.Rounds.Select(ToResponseRound)];
     }
 
     public Task StartAsync(CancellationToken stopping)
@@ -185,11 +195,17 @@ internal sealed class MirrorsService(NodeContext node, LocalBroker broker)
 
     private async Task ReconcileSupervisorsAsync()
     {
+        var owners = new MirrorOwners(broker.Authorizer, node.Configuration.DefaultOwner, _host);
         while (true)
         {
             var changed = _host.Changed;
             var isLeader = broker.ReportsForCluster;
             await StopSupervisorsAndLinksAsync(link => link.FindContext() is null, allSupervisors: !isLeader);
+            if (isLeader)
+            {
+                await owners.UpdateProblemsAsync(broker.Metadata.Current.Mirrors, _stopping.Token);
+            }
+
             foreach (var mirror in broker.Metadata.Current.Mirrors.ByName.Keys.Select(_host.Find)
                 .OfType<StoredMirror>())
             {
@@ -199,7 +215,8 @@ internal sealed class MirrorsService(NodeContext node, LocalBroker broker)
                         mirror, _host, node.CreateClient(MirrorAuthorizer.ServiceName), node.Time, _logger));
                 if (isLeader && !_supervisors.ContainsKey(mirror.Name))
                 {
-                    _supervisors[mirror.Name] = new MirrorSupervisor(link, MirrorsModule.CreateCopiers(node));
+                    var copiers = MirrorsModule.CreateCopiers(node, owners.FindOwner(mirror.Settings));
+                    _supervisors[mirror.Name] = new MirrorSupervisor(link, copiers);
                     _supervisorsChanged.Notify();
                 }
             }

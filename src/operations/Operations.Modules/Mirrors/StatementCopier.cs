@@ -4,6 +4,7 @@ using Milena.Operations.Mirrors;
 using Milena.Operations.Mirrors.Back;
 using Milena.Operations.Mirrors.Groups;
 using Milena.Schemas;
+using Milena.Security;
 using Milena.Sql.Server;
 using Milena.Sql.Server.Mirroring;
 using Milena.Wire;
@@ -15,7 +16,9 @@ namespace Milena.Operations.Modules.Mirrors;
 /// SQL server on this node.
 /// </summary>
 /// <param name="settings">This node's settings for SQL, by ksqlDB's names.</param>
-internal sealed class StatementCopier(IReadOnlyDictionary<string, string> settings, Func<ISchemaRegistry> schemas)
+/// <param name="owner">The owner of the copied queries; null for none.</param>
+internal sealed class StatementCopier(
+    IReadOnlyDictionary<string, string> settings, Func<ISchemaRegistry> schemas, Requester? owner)
     : IMirrorCopier, IFailbackPrerequisite
 {
     /// <summary>On a topic: the ids of its queries that are paused at the source, one on each line.</summary>
@@ -176,6 +179,9 @@ internal sealed class StatementCopier(IReadOnlyDictionary<string, string> settin
             SqlOptions.Of(settings),
             context.Settings.SqlServiceId!,
             (group, offsets, output, cancellation) =>
-                _offsets.CopyAsync(_context!, group, offsets, output, cancellation));
+                _offsets.CopyAsync(_context!, group, offsets, output, cancellation))
+        {
+            Owner = owner,
+        };
     }
 }

@@ -4,6 +4,7 @@ using Microsoft.Extensions.Logging.Abstractions;
 using Milena.Client;
 using Milena.Model;
 using Milena.Schemas;
+using Milena.Security;
 using Milena.Sql.Execution;
 using Milena.Sql.Functions;
 using Milena.Sql.Server.Commands;
@@ -89,6 +90,9 @@ public sealed class StatementMirror(
     private readonly Dictionary<string, IReadOnlyDictionary<TopicPartition, long>> _previousOffsets = [];
     private StatementReplay? _sourceReplay;
     private StatementReplay? _localReplay;
+
+    /// <summary>The owner of the copied queries; null for none. The source's users need not exist here.</summary>
+    public Requester? Owner { get; init; }
 
     /// <param name="topics">The mirror's topics, by name.</param>
     /// <exception cref="SqlException">One of the clusters has no command topic.</exception>
@@ -573,8 +577,7 @@ public sealed class StatementMirror(
             JsonSerializer.SerializeToUtf8Bytes(command, CommandJson.Default.Command),
             headers:
             [
-                // The source's users need not exist here, and a failover must not stop at their permissions.
-                new(SavedPlan.Header, SavedPlan.Write(change with { Owner = null })),
+                new(SavedPlan.Header, SavedPlan.Write(change with { Owner = Owner?.ToString() })),
                 new(CommandRecord.OriginHeader, Encoding.UTF8.GetBytes(origin)),
             ],
             partition: 0,

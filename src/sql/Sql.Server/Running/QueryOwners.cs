@@ -12,7 +12,7 @@ internal sealed class QueryOwners(SqlOptions options)
 {
     /// <summary>
     /// Makes the user the owner of a new query. RESUME passes a query on only if the user can run it, and it has no
-    /// owner who can, so that the query keeps its state when its owner leaves.
+    /// owner who can, so that the query keeps its state when its owner leaves. It also passes on a mirror's copy.
     /// </summary>
     public Change AssignOwner(Change change, HttpCaller? user, Catalog catalog)
     {
@@ -58,8 +58,8 @@ internal sealed class QueryOwners(SqlOptions options)
 
     private bool MayTakeOver(HttpCaller user, Plan query)
     {
-        var lacksOwner = query.Owner is null && options.GetUserPermissions is not null;
-        return (lacksOwner || FindDenial(query) is not null) && FindMissingPermission(user, query) is null;
+        var isUnclaimed = (query.Owner is null || query.IsUnstartedCopy) && options.GetUserPermissions is not null;
+        return (isUnclaimed || FindDenial(query) is not null) && FindMissingPermission(user, query) is null;
     }
 
     private static (Operation Operation, string Topic)? FindMissingPermission(HttpCaller user, Plan query)
