@@ -61,6 +61,9 @@ public static class NodeKeys
     public const string LogFormat = "milena.log-format";
     public const string AllowOpenListeners = "milena.allow-open-listeners";
 
+    /// <summary>Whether all clients of a node without a broker may have the permissions of the node's login.</summary>
+    public const string AllowSharedLogin = "milena.allow-shared-login";
+
     /// <summary>The user whose permissions apply to work that has no owner.</summary>
     public const string DefaultOwner = "milena.default-owner";
 
@@ -100,7 +103,7 @@ public static class NodeKeys
         ClusterLogin, ClusterTlsName, RemotingListener,
         TierUrl, .. TierSettings.Keys,
         LogLevel, LogFormat, Loggers, AllowOpenListeners, ClusterTls, HttpAuthentication, HttpTls, HttpAllowedHosts,
-        AuditTopic, AuditEvents, StrictSecurity, DefaultOwner,
+        AuditTopic, AuditEvents, StrictSecurity, DefaultOwner, AllowSharedLogin,
         .. DurabilitySettings.Keys,
     ];
 }

@@ -10,7 +10,7 @@ using Milena.Security.Auditing;
 namespace Milena.Host.Remote;
 
 /// <summary>The logins, ACLs and audit trail of a node without the broker role.</summary>
-internal sealed partial class RemoteSecurity
+internal sealed class RemoteSecurity
 {
     private readonly LdapGroups? _groups;
     private readonly AuditTrail? _audit;
@@ -26,6 +26,10 @@ internal sealed partial class RemoteSecurity
             _groups = ldap?.Groups;
             Authorizer = new RemoteAuthorizer(_groups);
         }
+        else
+        {
+            RequireConsentToSharedLogin(remote);
+        }
 
         _audit = configuration.Audit is { } audit ? new AuditTrail(audit.Topic, audit.Events, time) : null;
         var authorizer = (IAuthorizer?)Authorizer ?? AllowAllAuthorizer.Instance;
@@ -37,12 +41,7 @@ internal sealed partial class RemoteSecurity
             IsUserOfBrokers = user => Authorizer?.IsLocalUser(user) == true,
         };
         Http = new NodeHttp(configuration, logins, authorizer, _audit, time, log);
-        if (Http.HasLogins && Authorizer is null)
-        {
-            UsersShareRights(log);
-        }
-
-        if (Authorizer is null && (Http.HasLogins || remote.MayLogIn))
+        if (Authorizer is null && (Http.HasLogins || remote.HasLogin))
         {
             SharedLogin = new SharedLoginCheck(time);
         }
@@ -88,9 +87,15 @@ internal sealed partial class RemoteSecurity
         }
     }
 
-    [LoggerMessage(
-        Level = LogLevel.Warning,
-        Message = "All users of this node have the permissions of its own user at the cluster. To apply the ACLs of "
-            + "a Milena cluster to them, set authorizer.class.name")]
-    private static partial void UsersShareRights(ILogger log);
+    /// <summary>Sharing stays possible, because only a Milena cluster with ACLs lets a node act for others.</summary>
+    private static void RequireConsentToSharedLogin(RemoteSettings remote)
+    {
+        if ((remote.HasLogin || remote.HasServiceLogin) && !remote.AllowsSharedLogin)
+        {
+            throw new StartupException(
+                "All clients of this node would have the permissions of its login. For a Milena cluster with ACLs, add "
+                    + "authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer, and each user "
+                    + $"has its own. To share the login, as Kafka requires, add {NodeKeys.AllowSharedLogin}=true.");
+        }
+    }
 }

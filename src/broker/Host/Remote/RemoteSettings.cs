@@ -45,7 +45,7 @@ public sealed class RemoteSettings
 
         var security = SecurityOptions.From(FindSetting);
         Security = new ClientSecurity(security);
-        MayLogIn = security.Sasl is not null || security.Tls is not null;
+        HasLogin = security.Sasl is not null || security.Tls is { KeyStoreFile: not null } or { KeyPem: not null };
         if (security.Tls is { } tls)
         {
             // Use the same trust store for HTTP, because a cluster's services usually share the brokers' CA.
@@ -60,8 +60,11 @@ public sealed class RemoteSettings
 
     internal ClientSecurity Security { get; }
 
-    /// <summary>Whether the node has SASL, or TLS, in which it may present a certificate.</summary>
-    internal bool MayLogIn { get; }
+    /// <summary>Whether the node logs in to the brokers, by SASL or with a certificate.</summary>
+    internal bool HasLogin { get; }
+
+    /// <inheritdoc cref="NodeKeys.AllowSharedLogin"/>
+    internal bool AllowsSharedLogin { get; private init; }
 
     /// <summary>Whether the node logs in to the services of other nodes.</summary>
     internal bool HasServiceLogin => FindSetting("basic.auth.user.info") is not null;
@@ -94,7 +97,10 @@ public sealed class RemoteSettings
 
         try
         {
-            return new RemoteSettings(settings);
+            return new RemoteSettings(settings)
+            {
+                AllowsSharedLogin = given.Own.Flag(NodeKeys.AllowSharedLogin, @default: false),
+            };
         }
         catch (FormatException e)
         {

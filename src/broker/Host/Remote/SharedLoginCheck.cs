@@ -7,7 +7,7 @@ namespace Milena.Host.Remote;
 /// Finds out whether the own user of a node without an authorizer administers a Milena cluster with ACLs. Each client
 /// of the node would then get past those ACLs.
 /// </summary>
-/// <remarks>Beside Kafka, or with a limited user, sharing the login is the intended setup.</remarks>
+/// <remarks><see cref="Configuration.NodeKeys.AllowSharedLogin"/> does not permit that.</remarks>
 internal sealed class SharedLoginCheck(TimeProvider time)
 {
     public const string Refusal =

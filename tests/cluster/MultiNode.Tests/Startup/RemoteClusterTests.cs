@@ -35,6 +35,7 @@ public sealed class RemoteClusterTests : IDisposable
     [InlineData("would serve nothing", "--registry-listen", "none")]
     [InlineData("security.protocol", "--set", "milena.client.security.protocol=TLS")]
     [InlineData("connect.url must be one URL", "--set", "milena.client.connect.url=worker:8083")]
+    [InlineData("it takes User:NAME", "--set", "milena.default-owner=Service:connect")]
     [InlineData("cannot be read", "--client-config", "missing.properties")]
     public void An_invalid_setting_fails_startup(string reason, params string[] options) =>
         Assert.Contains(
@@ -52,6 +53,12 @@ public sealed class RemoteClusterTests : IDisposable
         "milena.client.security.protocol=SASL_PLAINTEXT",
         "milena.client.sasl.mechanism=PLAIN",
         "milena.client.sasl.jaas.config=PlainLoginModule required username=node password=secret;")]
+    [InlineData(
+        Authorizer,
+        "milena.client.security.protocol=SASL_PLAINTEXT",
+        "milena.client.sasl.mechanism=PLAIN",
+        "milena.client.sasl.jaas.config=PlainLoginModule required username=node password=secret;")]
+    [InlineData("milena.allow-shared-login=true", "milena.client.basic.auth.user.info=node:secret")]
     public async Task Settings_that_would_let_users_past_the_ACLs_fail_startup(string reason, params string[] settings)
     {
         var configuration = Load("127.0.0.1:1", [.. settings.SelectMany(setting => new[] { "--set", setting })]);
@@ -161,6 +168,7 @@ public sealed class RemoteClusterTests : IDisposable
             "--set", "milena.client.security.protocol=SASL_PLAINTEXT", "--set", "milena.client.sasl.mechanism=PLAIN",
             "--set",
             $"milena.client.sasl.jaas.config=PlainLoginModule required username=\"node\" password=\"{password}\";",
+            "--set", "milena.allow-shared-login=true",
         ];
 
         var error = await Assert.ThrowsAsync<StartupException>(() => StartAsync(cluster, Login("wrong")));

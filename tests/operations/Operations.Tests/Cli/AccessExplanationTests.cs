@@ -56,6 +56,7 @@ public sealed partial class AccessExplanationTests(RuledCluster cluster) : IClas
         [
             "--roles", "rest", "--rest-listen", "127.0.0.1:0",
             "--client-config", _configFile,
+            "--set", "milena.allow-shared-login=true",
             "--bootstrap-server", cluster.Broker.BootstrapServers,
         ];
         var configuration = NodeConfiguration.Load(CommandLine.Parse(NodeModules.All, arguments), []);
