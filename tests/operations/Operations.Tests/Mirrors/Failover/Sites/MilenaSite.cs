@@ -50,7 +50,9 @@ internal sealed class MilenaSite(IEnumerable<ServicePort> services) : Site(FreeP
 
     public override async Task StartAsync()
     {
-        var node = await _cluster.StartAsync(1, Logs, more: ["--listen", Address, .. Arguments]);
+        // An earlier program stores no owners, and does not know this setting.
+        string[] owner = ["--set", $"{NodeKeys.DefaultOwner}=User:ANONYMOUS"];
+        var node = await _cluster.StartAsync(1, Logs, more: ["--listen", Address, .. owner, .. Arguments]);
         await node.WhenBrokersAreAsync([1]);
     }
 
