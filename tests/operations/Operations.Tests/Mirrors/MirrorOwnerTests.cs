@@ -83,7 +83,7 @@ public sealed class MirrorOwnerTests : IAsyncLifetime
         Skip.IfNot(TestProfile.IsNightly, NightlyOnlyReason);
         string[] services =
         [
-            $"{ConnectModule.Port.Key}=127.0.0.1:0", $"{SqlModule.Port.Key}=127.0.0.1:0",
+            "milena.connect.listen=127.0.0.1:0", "milena.sql.listen=127.0.0.1:0",
             $"milena.connect.files.folders={_folder.FullName}",
             $"ksql.server.command.response.timeout.ms={Wait.Timeout.TotalMilliseconds}",
         ];
