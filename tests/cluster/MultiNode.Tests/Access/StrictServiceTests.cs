@@ -64,6 +64,20 @@ public sealed class StrictServiceTests(StrictServiceTests.Node node) : IClassFix
     }
 
     [Fact]
+    public async Task A_connector_without_an_owner_waits_until_a_user_resumes_it()
+    {
+        await node.Client.SendAsync<string, string>("unowned", null, "1");
+        await node.ApplyAsync("admin", "unowned", "connector.class=FileStreamSink topics=unowned");
+        var settings = await node.GetAsync("admin", "connectors/unowned/config");
+
+        await node.Client.SendAsync("connect-configs", "connector-unowned", $$"""{"properties":{{settings}}}""");
+        await node.WhenStatusAsync("admin", "unowned", "become its owner: milena connect resume unowned");
+
+        await node.ResumeAsync("bob", "unowned");
+        await node.WhenStatusAsync("admin", "unowned", $"{Denied} Read on Topic:unowned");
+    }
+
+    [Fact]
     public async Task A_sink_with_a_pattern_gets_no_record_of_a_forbidden_topic()
     {
         await node.Client.SendAsync<string, string>("salaries", "ada", "1000");
@@ -210,6 +224,9 @@ public sealed class StrictServiceTests(StrictServiceTests.Node node) : IClassFix
         }
 
         public Task<string> GetAsync(string user, string path) => SendAsync(user, HttpMethod.Get, GetConnectUrl(path));
+
+        public Task<string> ResumeAsync(string user, string name) =>
+            SendAsync(user, HttpMethod.Put, GetConnectUrl($"connectors/{name}/resume"));
 
         public Task WhenStatusAsync(string user, string name, string expected) => Wait.UntilAsync(
             () => GetAsync(user, $"connectors/{name}/status"),
