@@ -23,7 +23,16 @@ public sealed class WorkerAlertTests : IDisposable
     [InlineData("connect-offsets")]
     public async Task A_topic_that_loses_records_under_a_running_worker_raises_an_alert(string topic)
     {
-        await using var broker = await MilenaTestBroker.StartAsync(new TestBrokerOptions { Topics = ["lines"] });
+        // After a checkpoint, the broker itself would report the loss, and the log would keep its end.
+        await using var broker = await MilenaTestBroker.StartAsync(new TestBrokerOptions
+        {
+            Topics = ["lines"],
+            Settings = new Dictionary<string, string>
+            {
+                ["replica.high.watermark.checkpoint.interval.ms"] = "3600000",
+                ["log.flush.offset.checkpoint.interval.ms"] = "3600000",
+            },
+        });
         await broker.Client.Admin.CreateTopicAsync(
             topic, partitions: 1, configs: new Dictionary<string, string> { ["cleanup.policy"] = "compact" });
         await using var node = await StartWorkerAsync(broker);
