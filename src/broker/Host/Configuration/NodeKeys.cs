@@ -61,6 +61,12 @@ public static class NodeKeys
     public const string LogFormat = "milena.log-format";
     public const string AllowOpenListeners = "milena.allow-open-listeners";
 
+    /// <summary>Whether all clients of a node without a broker may have the permissions of the node's login.</summary>
+    public const string AllowSharedLogin = "milena.allow-shared-login";
+
+    /// <summary>The user whose permissions apply to work that has no owner.</summary>
+    public const string DefaultOwner = "milena.default-owner";
+
     /// <summary>Takes only <c>true</c>, which files from <c>milena secure init</c> have.</summary>
     public const string StrictSecurity = "milena.security.strict";
 
@@ -97,7 +103,7 @@ public static class NodeKeys
         ClusterLogin, ClusterTlsName, RemotingListener,
         TierUrl, .. TierSettings.Keys,
         LogLevel, LogFormat, Loggers, AllowOpenListeners, ClusterTls, HttpAuthentication, HttpTls, HttpAllowedHosts,
-        AuditTopic, AuditEvents, StrictSecurity,
+        AuditTopic, AuditEvents, StrictSecurity, DefaultOwner, AllowSharedLogin,
         .. DurabilitySettings.Keys,
     ];
 }

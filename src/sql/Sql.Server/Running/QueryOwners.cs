@@ -8,12 +8,11 @@ namespace Milena.Sql.Server.Running;
 /// Ties a persistent query to the user who created it. The query runs with the service's client, and only while its
 /// owner may read its sources and write its sink.
 /// </summary>
-/// <param name="getPermissions">See <see cref="SqlOptions.GetUserPermissions"/>.</param>
-internal sealed class QueryOwners(Func<Requester, HttpCaller>? getPermissions)
+internal sealed class QueryOwners(SqlOptions options)
 {
     /// <summary>
     /// Makes the user the owner of a new query. RESUME passes a query on only if the user can run it, and it has no
-    /// owner who can, so that the query keeps its state when its owner leaves.
+    /// owner who can, so that the query keeps its state when its owner leaves. It also passes on a mirror's copy.
     /// </summary>
     public Change AssignOwner(Change change, HttpCaller? user, Catalog catalog)
     {
@@ -35,12 +34,19 @@ internal sealed class QueryOwners(Func<Requester, HttpCaller>? getPermissions)
     /// <returns>Why the query must not run; null if it may.</returns>
     public string? FindDenial(Plan query)
     {
-        if (query.Owner is null || getPermissions is null)
+        if (options.GetUserPermissions is not { } getPermissions)
         {
             return null;
         }
 
-        var owner = getPermissions(Requester.FromText(query.Owner));
+        var requester = query.Owner is null ? options.DefaultOwner : Requester.FromText(query.Owner);
+        if (requester is null)
+        {
+            return "The query waits for an owner. Start the nodes with milena.default-owner=User:NAME, "
+                + $"or become its owner: PAUSE {query.Id}; RESUME {query.Id};";
+        }
+
+        var owner = getPermissions(requester);
         if (FindMissingPermission(owner, query) is not var (operation, topic))
         {
             return null;
@@ -52,8 +58,8 @@ internal sealed class QueryOwners(Func<Requester, HttpCaller>? getPermissions)
 
     private bool MayTakeOver(HttpCaller user, Plan query)
     {
-        var lacksOwner = query.Owner is null && getPermissions is not null;
-        return (lacksOwner || FindDenial(query) is not null) && FindMissingPermission(user, query) is null;
+        var isUnclaimed = (query.Owner is null || query.IsUnstartedCopy) && options.GetUserPermissions is not null;
+        return (isUnclaimed || FindDenial(query) is not null) && FindMissingPermission(user, query) is null;
     }
 
     private static (Operation Operation, string Topic)? FindMissingPermission(HttpCaller user, Plan query)
