@@ -187,7 +187,7 @@ public sealed record NodeConfiguration
 
     public NewClusterSettings NewCluster { get; }
 
-    public HttpSettings Http { get; internal init; }
+    public HttpSettings Http { get; }
 
     /// <summary>Null where nothing is audited.</summary>
     public AuditSettings? Audit { get; }

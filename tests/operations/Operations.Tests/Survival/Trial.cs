@@ -17,13 +17,16 @@ internal sealed class Trial : IAsyncDisposable
     [
         "auto.create.topics.enable=false",
         "authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer",
-        "super.users=User:ANONYMOUS;Service:connect;Service:sql",
+        "super.users=User:ANONYMOUS;User:operator;Service:connect;Service:sql",
+        "listener.name.http.plain.sasl.jaas.config=PlainLoginModule required user_operator=password;",
         "offsets.retention.check.interval.ms=1000",
         "ksql.query.retry.backoff.initial.ms=1000",
         "ksql.query.retry.backoff.max.ms=3000",
         "ksql.streams.repartition.purge.interval.ms=1000",
         "milena.connect.hub.secret.key=0123456789abcdef0123456789abcdef",
-        "milena.connect.hub.installers=User:ANONYMOUS",
+
+        // With these settings, the services of 0.5.0 ask for no login.
+        "milena.connect.hub.installers=User:operator;User:ANONYMOUS",
     ];
 
     private readonly Stopwatch _elapsed = Stopwatch.StartNew();
@@ -180,6 +183,7 @@ internal sealed class Trial : IAsyncDisposable
         string[] expiry = _column == Column.Pause ? ["offsets.retention.minutes=1"] : [];
         return new MilenaSite([RegistryModule.Port, ConnectModule.Port, SqlModule.Port])
         {
+            ServiceLogin = "operator:password",
             Settings = [.. Settings, .. expiry, .. settings],
             Logs = new CapturedLogs { MinLevel = LogLevel.Warning, Heard = message => Note($"{name}: {message}") },
         };

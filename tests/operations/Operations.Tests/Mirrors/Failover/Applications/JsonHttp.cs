@@ -1,4 +1,6 @@
+using System.Net.Http.Headers;
 using System.Net.Http.Json;
+using System.Text;
 using System.Text.Json.Nodes;
 using Milena.Host.Modules;
 using Milena.Operations.Tests.Mirrors.Failover.Sites;
@@ -18,6 +20,12 @@ internal static class JsonHttp
         {
             Content = body is null ? null : JsonContent.Create(body),
         };
+        if (site.ServiceLogin is { } login)
+        {
+            var encoded = Convert.ToBase64String(Encoding.UTF8.GetBytes(login));
+            request.Headers.Authorization = new AuthenticationHeaderValue("Basic", encoded);
+        }
+
         using var response = await http.SendAsync(request);
         var text = await response.Content.ReadAsStringAsync();
         if (!response.IsSuccessStatusCode)

@@ -1,6 +1,5 @@
 using Microsoft.Extensions.Logging;
 using Microsoft.Extensions.Logging.Abstractions;
-using Milena.Host;
 using Milena.Host.Configuration;
 using Milena.Host.Modules;
 using Milena.Node;
@@ -26,13 +25,7 @@ internal sealed class MilenaSite(IEnumerable<ServicePort> services) : Site(FreeP
         "log.cleaner.dedupe.buffer.size=2097152",
     ];
 
-    private readonly InProcessCluster _cluster = new(1)
-    {
-        Modules = NodeModules.All,
-        // Some sites need an authorizer to store ACLs. Their workloads test data, and do not log in to the services.
-        StartNode = (configuration, logs, stopping) => MilenaNode.StartAsync(
-            configuration with { Http = new HttpSettings([], HasTls: false) }, logs, TimeProvider.System, stopping),
-    };
+    private readonly InProcessCluster _cluster = new(1) { Modules = NodeModules.All };
 
     /// <summary>Further settings, each as <c>KEY=VALUE</c>.</summary>
     public IReadOnlyList<string> Settings { get; init; } = [];

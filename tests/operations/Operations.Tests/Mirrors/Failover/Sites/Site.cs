@@ -40,6 +40,9 @@ internal abstract class Site : IAsyncDisposable
 
     public string Address => $"{IPAddress.Loopback}:{Port}";
 
+    /// <summary>What the clients of the services send, as <c>USER:PASSWORD</c>; null for no login.</summary>
+    public string? ServiceLogin { get; init; }
+
     public AdminClient Admin => _client.Admin;
 
     public IEnumerable<ServicePort> Services => _servicePorts.Keys;
@@ -53,7 +56,12 @@ internal abstract class Site : IAsyncDisposable
 
     public abstract Task KillAsync();
 
-    public Uri UrlOf(ServicePort service) => new($"http://127.0.0.1:{_servicePorts[service]}");
+    /// <summary>The address of a service, with <see cref="ServiceLogin"/>.</summary>
+    public Uri UrlOf(ServicePort service)
+    {
+        var login = ServiceLogin is null ? "" : $"{ServiceLogin}@";
+        return new Uri($"http://{login}127.0.0.1:{_servicePorts[service]}");
+    }
 
     /// <summary>A new client, which knows nothing of the cluster yet.</summary>
     public MilenaClient Connect() => MilenaClient.Connect(Address, Options);
