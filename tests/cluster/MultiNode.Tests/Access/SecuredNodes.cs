@@ -32,12 +32,13 @@ public sealed class SecuredNodes : IAsyncLifetime, IDisposable
     /// <summary>A user who may do everything.</summary>
     public const string Operator = "operator";
 
-    private const string Password = "password";
+    public const string Password = "password";
 
     private readonly string _folder = Directory.CreateTempSubdirectory("milena-secured-").FullName;
     private readonly Dictionary<string, int> _ports = ServicePorts.ToDictionary(port => port.Key, _ => FreePorts.One());
     private readonly int _metricsPort = FreePorts.One();
     private HttpClient? _http;
+    private NodeProcess? _servicesProcess;
 
     public SecuredNodes() => Process = new NodeProcess(_folder) { WorkingDirectory = _folder };
 
@@ -46,6 +47,16 @@ public sealed class SecuredNodes : IAsyncLifetime, IDisposable
     public SecuredSetup Setup { get; init; }
 
     public NodeProcess Process { get; }
+
+    /// <summary>The broker's process, and that of the services if they have their own.</summary>
+    public IEnumerable<int> ProcessIds =>
+        new[] { Process, _servicesProcess }.OfType<NodeProcess>().Select(process => process.ProcessId);
+
+    public int AkkaPort { get; } = FreePorts.InARow(2);
+
+    public int QuorumPort => AkkaPort + 1;
+
+    public bool ServicesHaveTls => HasTls && Setup != SecuredSetup.WithoutBroker;
 
     public MilenaNode NodeWithoutBroker { get; private set; } = null!;
 
@@ -57,16 +68,26 @@ public sealed class SecuredNodes : IAsyncLifetime, IDisposable
 
     public Uri MetricsAddress => new($"http://127.0.0.1:{_metricsPort}");
 
-    private string ClientFile => Path.Combine(_folder, "client.properties");
+    private bool HasTls => Setup != SecuredSetup.HelmChart;
 
-    private string FilesFolder => Path.Combine(_folder, "files");
+    private string ClientFile => PathOf("client.properties");
+
+    private string FilesFolder => PathOf("files");
 
     /// <summary>The address of a service of the node process.</summary>
-    public Uri AddressOf(string service) => new($"https://127.0.0.1:{_ports[service]}");
+    public Uri AddressOf(string service) => new($"{(ServicesHaveTls ? "https" : "http")}://127.0.0.1:{_ports[service]}");
+
+    /// <summary>A file in the folder of <c>milena secure init</c>.</summary>
+    public string PathOf(string name) => Path.Combine(_folder, name);
 
     public async Task InitializeAsync()
     {
         (await NodeProcess.RunAsync("secure", "init", _folder, "--nodes", "127.0.0.1")).EnsureSuccess();
+        if (!HasTls)
+        {
+            await File.AppendAllTextAsync(ClientFile, "security.protocol=SASL_PLAINTEXT\n");
+        }
+
         Directory.CreateDirectory(FilesFolder);
         await Task.Run(StartProcess);
         _http = new HttpClient(new SocketsHttpHandler { SslOptions = CreateTlsOptions(), AllowAutoRedirect = false })
@@ -76,6 +97,15 @@ public sealed class SecuredNodes : IAsyncLifetime, IDisposable
         Client = MilenaClient.Connect(
             Process.Address, new ClientOptions { Security = SecurityOptions.Read(ClientFile) });
         await CreateUsersAsync();
+        if (Setup == SecuredSetup.WithoutBroker)
+        {
+            await Task.Run(StartServicesProcess);
+        }
+        else if (Setup == SecuredSetup.HelmChart)
+        {
+            await UntilChildListensAsync();
+        }
+
         await CreateSecretsAsync();
         NodeWithoutBroker = await StartNodeWithoutBrokerAsync();
     }
@@ -96,6 +126,7 @@ public sealed class SecuredNodes : IAsyncLifetime, IDisposable
     public void Dispose()
     {
         _http?.Dispose();
+        _servicesProcess?.Dispose();
         Process.Dispose();
         Directory.Delete(_folder, recursive: true);
     }
@@ -108,7 +139,7 @@ public sealed class SecuredNodes : IAsyncLifetime, IDisposable
         {
             TrustMode = X509ChainTrustMode.CustomRootTrust,
             RevocationMode = X509RevocationMode.NoCheck,
-            CustomTrustStore = { X509CertificateLoader.LoadCertificateFromFile(Path.Combine(_folder, "ca.pem")) },
+            CustomTrustStore = { X509CertificateLoader.LoadCertificateFromFile(PathOf("ca.pem")) },
         },
     };
 
@@ -116,7 +147,11 @@ public sealed class SecuredNodes : IAsyncLifetime, IDisposable
     public async Task<WireClient> ConnectAsync(string? user)
     {
         var client = new WireClient(Process.Host, Process.Port);
-        client.StartTls(CreateTlsOptions());
+        if (HasTls)
+        {
+            client.StartTls(CreateTlsOptions());
+        }
+
         if (user is not null)
         {
             await SaslClient.LogInAsync(
@@ -146,21 +181,36 @@ public sealed class SecuredNodes : IAsyncLifetime, IDisposable
 
     private void StartProcess()
     {
-        var clusterAddress = $"127.0.0.1:{FreePorts.InARow(2)}";
+        var clusterAddress = $"127.0.0.1:{AkkaPort}";
+        string[] services = Setup == SecuredSetup.WithoutBroker
+            ? ["--roles", "broker", "--metrics-listen", "none"]
+            : ListServiceArguments();
         Process.StartCommand(
         [
-            .. SecuredStart.CreateCommand(Setup, Process),
+            .. SecuredStart.CreateCommand(Setup, Process, FreePorts.One()),
             "--cluster-listen", clusterAddress,
             "--join", clusterAddress,
-            "--metrics-listen", MetricsAddress.Authority,
-            .. ServicePorts.SelectMany(port => new[] { port.Option, $"127.0.0.1:{_ports[port.Key]}" }),
+            .. services,
             "--set", "milena.audit.topic=audit",
-            "--set", $"milena.connect.files.folders={FilesFolder}",
             "--set", "connection.failed.authentication.delay.ms=0",
             "--set", "broker.session.timeout.ms=120000",
             .. NodeProcess.SmallCoordinators,
         ]);
     }
+
+    private void StartServicesProcess()
+    {
+        _servicesProcess = new NodeProcess(PathOf("services-process"));
+        _servicesProcess.StartCommand(
+            [NodeProcess.Program, .. ListArgumentsWithoutBroker(_servicesProcess.Data), .. ListServiceArguments()]);
+    }
+
+    private string[] ListServiceArguments() =>
+    [
+        "--metrics-listen", MetricsAddress.Authority,
+        .. ServicePorts.SelectMany(port => new[] { port.Option, $"127.0.0.1:{_ports[port.Key]}" }),
+        "--set", $"milena.connect.files.folders={FilesFolder}",
+    ];
 
     private async Task CreateUsersAsync()
     {
@@ -207,25 +257,38 @@ public sealed class SecuredNodes : IAsyncLifetime, IDisposable
         response => response.Status is HttpStatusCode.OK or HttpStatusCode.Created,
         response => $"{method} {address}: {response}");
 
+    /// <summary>A broker takes clients also while its child process has not opened the services' ports.</summary>
+    private Task UntilChildListensAsync() => Wait.UntilAsync(
+        () => !_ports.Values.Except(ListeningPorts.Of(Process.ProcessId)).Any(),
+        () => Process.Output);
+
     private Task<MilenaNode> StartNodeWithoutBrokerAsync()
     {
-        var users = string.Join(' ', new[] { Nobody, Wildcard, Operator }.Select(user => $"user_{user}={Password}"));
         string[] arguments =
         [
+            .. ListArgumentsWithoutBroker(PathOf("services")),
+            .. ServicePorts.SelectMany(port => new[] { port.Option, "127.0.0.1:0" }),
+            "--set", "connect.group.id=other",
+            "--set", "connect.config.storage.topic=other-connect-configs",
+        ];
+        var configuration = NodeConfiguration.Load(CommandLine.Parse(NodeModules.All, arguments), []);
+        return MilenaNode.StartAsync(configuration, NullLoggerFactory.Instance, TimeProvider.System, Wait.Token());
+    }
+
+    private string[] ListArgumentsWithoutBroker(string data)
+    {
+        var users = string.Join(' ', new[] { Nobody, Wildcard, Operator }.Select(user => $"user_{user}={Password}"));
+        return
+        [
             "--roles", string.Join(',', ServicePorts.Select(port => port.Role).Distinct()),
-            "--data", Path.Combine(_folder, "services"),
+            "--data", data,
             "--client-config", ClientFile,
             "--bootstrap-server", Process.Address,
-            .. ServicePorts.SelectMany(port => new[] { port.Option, "127.0.0.1:0" }),
             "--set", "milena.client.schema.registry.url=",
             "--set", "authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer",
             "--set", "milena.audit.topic=audit",
             "--set", $"listener.name.http.plain.sasl.jaas.config=PlainLoginModule required {users};",
-            "--set", "connect.group.id=other",
-            "--set", "connect.config.storage.topic=other-connect-configs",
             "--set", "connection.failed.authentication.delay.ms=0",
         ];
-        var configuration = NodeConfiguration.Load(CommandLine.Parse(NodeModules.All, arguments), []);
-        return MilenaNode.StartAsync(configuration, NullLoggerFactory.Instance, TimeProvider.System, Wait.Token());
     }
 }

@@ -67,9 +67,9 @@ public sealed partial class SideEntranceTests
     [Theory]
     [InlineData(true)]
     [InlineData(false)]
-    public async Task Every_route_needs_a_login(bool hasBroker)
+    public async Task Every_route_needs_a_login(bool isProcess)
     {
-        var responses = await RequestAllRoutesAsync(user: null, hasBroker);
+        var responses = await RequestAllRoutesAsync(user: null, isProcess);
 
         var open = responses.Where(response => response.Status != HttpStatusCode.Unauthorized);
         Assert.Equal(OpenRoutes.Order(), open.Select(response => response.Route).Order());
@@ -78,9 +78,9 @@ public sealed partial class SideEntranceTests
     [Theory]
     [InlineData(true)]
     [InlineData(false)]
-    public async Task Every_route_rejects_a_user_without_rights(bool hasBroker)
+    public async Task Every_route_rejects_a_user_without_rights(bool isProcess)
     {
-        var responses = await RequestAllRoutesAsync(SecuredNodes.Nobody, hasBroker);
+        var responses = await RequestAllRoutesAsync(SecuredNodes.Nobody, isProcess);
 
         var notRejected = responses.Where(response => !IsRejection(response.Status, response.Body)).ToList();
         var withoutReason = notRejected.Where(response => !MayServeAllUsers(response.Route)).ToList();
@@ -124,7 +124,8 @@ public sealed partial class SideEntranceTests
             var withRights = await nodes.RequestAsync(SecuredNodes.Operator, "GET", address);
             Assert.Equal(HttpStatusCode.Forbidden, withoutRights.Status);
             Assert.False(IsRejection(withRights.Status, body: ""));
-            Assert.NotEmpty(withRights.Body);
+            var needsBroker = path is "/drain" or "/decommission";
+            Assert.Equal(needsBroker && nodes.Setup == SecuredSetup.WithoutBroker, withRights.Body.Length == 0);
         }
 
         var ready = new Uri(nodes.MetricsAddress, "health/ready");
@@ -147,7 +148,7 @@ public sealed partial class SideEntranceTests
 
         var (_, state) = await nodes.RequestAsync(
             SecuredNodes.Operator, "DELETE", new Uri(nodes.MetricsAddress, "drain"));
-        Assert.Equal("""{"drained":false}""", state);
+        Assert.Equal(nodes.Setup == SecuredSetup.WithoutBroker ? "" : """{"drained":false}""", state);
     }
 
     [Fact]
@@ -195,15 +196,16 @@ public sealed partial class SideEntranceTests
         return OpenRoutes.Contains(route) || RoutesForAllUsers.Any(pattern => Regex.IsMatch(plainRoute, pattern));
     }
 
+    /// <param name="isProcess">False for the node without a broker in this process.</param>
     private async Task<List<(string Route, HttpStatusCode Status, string Body)>> RequestAllRoutesAsync(
-        string? user, bool hasBroker)
+        string? user, bool isProcess)
     {
         var responses = new List<(string, HttpStatusCode, string)>();
         foreach (var port in SecuredNodes.ServicePorts.Where(port => port.IsHttp))
         {
             // Both nodes have the same routes, but only the one in this process can list them.
             var endpoint = nodes.NodeWithoutBroker.Context.EndpointOf(port.Key)!;
-            var service = hasBroker ? nodes.AddressOf(port.Key) : endpoint.Address!;
+            var service = isProcess ? nodes.AddressOf(port.Key) : endpoint.Address!;
             Assert.NotEmpty(endpoint.Routes);
             foreach (var route in endpoint.Routes.Distinct())
             {

@@ -1,9 +1,7 @@
 using System.Buffers.Binary;
-using System.Globalization;
 using System.Net;
 using System.Net.Security;
 using System.Net.Sockets;
-using System.Security.Authentication;
 using Milena.Client;
 using Milena.Model;
 using Milena.Protocol;
@@ -18,75 +16,34 @@ namespace Milena.MultiNode.Tests.Access;
 [Trait("Set", "Full")]
 public sealed partial class SideEntranceTests(SecuredNodes nodes) : IClassFixture<SecuredNodes>
 {
-    /// <summary>The state of a listening socket in the tables of Linux.</summary>
-    private const string Listening = "0A";
-
     private const int PostgresVersion3 = 3 << 16;
     private const int PostgresTlsRequest = 80877103;
-
-    [SkippableFact]
-    public async Task Every_port_has_logins_or_demands_a_certificate()
-    {
-        Skip.IfNot(OperatingSystem.IsLinux(), "it reads the node's sockets from /proc");
-        int[] portsWithLogins =
-        [
-            nodes.Process.Port,
-            nodes.MetricsAddress.Port,
-            .. SecuredNodes.ServicePorts.Select(port => nodes.AddressOf(port.Key).Port),
-        ];
-
-        var ports = ListListeningPorts(nodes.Process.ProcessId);
-
-        // The other tests try the ports with logins.
-        Assert.Equal(["postgres"], SecuredNodes.ServicePorts.Where(port => !port.IsHttp).Select(port => port.Key));
-        Assert.Empty(portsWithLogins.Except(ports));
-        Assert.NotEmpty(ports.Except(portsWithLogins));
-        foreach (var port in ports.Except(portsWithLogins))
-        {
-            Assert.True(await EndsTlsWithoutCertificateAsync(port), $"Port {port} talks to a client without a login.");
-        }
-    }
 
     [Fact]
     public async Task The_PostgreSQL_port_asks_for_a_password()
     {
         using var socket = new TcpClient();
         await socket.ConnectAsync(IPAddress.Loopback, nodes.AddressOf("postgres").Port, Wait.Token());
-        await socket.GetStream().WriteAsync(CreatePostgresPacket(PostgresTlsRequest, []), Wait.Token());
-        await socket.GetStream().ReadExactlyAsync(new byte[1], Wait.Token());
-        await using var tls = new SslStream(socket.GetStream());
-        await tls.AuthenticateAsClientAsync(nodes.CreateTlsOptions(), Wait.Token());
+        await using Stream stream = nodes.ServicesHaveTls ? new SslStream(socket.GetStream()) : socket.GetStream();
+        if (stream is SslStream tls)
+        {
+            await socket.GetStream().WriteAsync(CreatePostgresPacket(PostgresTlsRequest, []), Wait.Token());
+            await socket.GetStream().ReadExactlyAsync(new byte[1], Wait.Token());
+            await tls.AuthenticateAsClientAsync(nodes.CreateTlsOptions(), Wait.Token());
+        }
 
-        await tls.WriteAsync(CreatePostgresPacket(PostgresVersion3, "user\0admin\0\0"u8), Wait.Token());
+        await stream.WriteAsync(CreatePostgresPacket(PostgresVersion3, "user\0admin\0\0"u8), Wait.Token());
 
         // An authentication message has a type, a length, and the method. Method 0 lets the client in.
         var response = new byte[9];
-        await tls.ReadExactlyAsync(response, Wait.Token());
+        await stream.ReadExactlyAsync(response, Wait.Token());
         Assert.Equal((byte)'R', response[0]);
         Assert.NotEqual(0, BinaryPrimitives.ReadInt32BigEndian(response.AsSpan(5)));
     }
 
     [Fact]
-    public async Task Every_Kafka_API_closes_the_connection_of_a_client_without_a_login()
-    {
-        (ApiKey Key, short Version, IRequestMessage Request)[] requests =
-        [
-            .. AuthorizationTests.Requests,
-            (ApiKey.GetTelemetrySubscriptions, 0, new GetTelemetrySubscriptionsRequest()),
-            (ApiKey.PushTelemetry, 0, new PushTelemetryRequest()),
-        ];
-        ApiKey[] neededToLogIn = [ApiKey.ApiVersions, ApiKey.SaslHandshake, ApiKey.SaslAuthenticate];
-        using var first = await nodes.ConnectAsync(user: null);
-        var served = (ApiVersionsResponse)first.Ask(ApiKey.ApiVersions, 0, new ApiVersionsRequest())!;
-        var tried = requests.Select(request => request.Key).Concat(neededToLogIn);
-        Assert.Empty(served.ApiKeys.Select(api => (ApiKey)api.ApiKey).Except(tried));
-
-        foreach (var (key, version, request) in requests)
-        {
-            using var client = await nodes.ConnectAsync(user: null);
-            Assert.True(client.Ask(key, version, request) is null, $"{key} responds without a login.");
-        }
-    }
+    public Task Every_Kafka_API_closes_the_connection_of_a_client_without_a_login() =>
+        AssertKafkaApisNeedLoginAsync(() => nodes.ConnectAsync(user: null));
 
     [Fact]
     public async Task Every_Kafka_API_rejects_a_user_without_rights()
@@ -136,7 +93,8 @@ public sealed partial class SideEntranceTests(SecuredNodes nodes) : IClassFixtur
     [InlineData(SecuredSetup.ServerProperties)]
     [InlineData(SecuredSetup.ImageVariables)]
     [InlineData(SecuredSetup.HelmChart)]
-    public async Task Every_other_setup_closes_the_same_entrances_for_clients(SecuredSetup setup)
+    [InlineData(SecuredSetup.WithoutBroker)]
+    public async Task Every_other_setup_closes_the_same_entrances(SecuredSetup setup)
     {
         Skip.IfNot(TestProfile.IsNightly, "It starts two more nodes with all services.");
         Skip.IfNot(OperatingSystem.IsLinux(), "The image and the chart are for Linux.");
@@ -148,12 +106,14 @@ public sealed partial class SideEntranceTests(SecuredNodes nodes) : IClassFixtur
         {
             await others.InitializeAsync();
             var tests = new SideEntranceTests(others);
+            await tests.The_processes_listen_only_on_ports_that_these_tests_try();
+            await tests.The_Akka_and_quorum_ports_serve_only_a_node();
             await tests.The_PostgreSQL_port_asks_for_a_password();
             await tests.Every_Kafka_API_closes_the_connection_of_a_client_without_a_login();
             await tests.Every_Kafka_API_rejects_a_user_without_rights();
             await tests.Every_internal_topic_rejects_a_user_without_rights_and_one_with_a_wildcard();
-            await tests.Every_route_needs_a_login(hasBroker: true);
-            await tests.Every_route_rejects_a_user_without_rights(hasBroker: true);
+            await tests.Every_route_needs_a_login(isProcess: true);
+            await tests.Every_route_rejects_a_user_without_rights(isProcess: true);
             await tests.The_metrics_port_shows_only_the_status_codes_of_probes_without_a_login_and_the_right();
             await tests.The_metrics_port_changes_nothing_without_a_login_and_the_right();
         }
@@ -163,19 +123,26 @@ public sealed partial class SideEntranceTests(SecuredNodes nodes) : IClassFixtur
         }
     }
 
-    private static List<int> ListListeningPorts(int process)
+    /// <param name="connect">Opens a connection without a login.</param>
+    private static async Task AssertKafkaApisNeedLoginAsync(Func<Task<WireClient>> connect)
     {
-        var files = new DirectoryInfo($"/proc/{process}/fd").GetFiles().Select(file => file.LinkTarget).ToHashSet();
+        (ApiKey Key, short Version, IRequestMessage Request)[] requests =
+        [
+            .. AuthorizationTests.Requests,
+            (ApiKey.GetTelemetrySubscriptions, 0, new GetTelemetrySubscriptionsRequest()),
+            (ApiKey.PushTelemetry, 0, new PushTelemetryRequest()),
+        ];
+        ApiKey[] neededToLogIn = [ApiKey.ApiVersions, ApiKey.SaslHandshake, ApiKey.SaslAuthenticate];
+        using var first = await connect();
+        var served = (ApiVersionsResponse)first.Ask(ApiKey.ApiVersions, 0, new ApiVersionsRequest())!;
+        var tried = requests.Select(request => request.Key).Concat(neededToLogIn);
+        Assert.Empty(served.ApiKeys.Select(api => (ApiKey)api.ApiKey).Except(tried));
 
-        // The columns 1, 3 and 9 are the local address in hexadecimal, the state and the inode.
-        var ports =
-            from table in new[] { $"/proc/{process}/net/tcp", $"/proc/{process}/net/tcp6" }
-            where File.Exists(table)
-            from line in File.ReadLines(table).Skip(1)
-            let columns = line.Split(' ', StringSplitOptions.RemoveEmptyEntries)
-            where columns[3] == Listening && files.Contains($"socket:[{columns[9]}]")
-            select int.Parse(columns[1].Split(':')[1], NumberStyles.HexNumber, CultureInfo.InvariantCulture);
-        return [.. ports.Distinct()];
+        foreach (var (key, version, request) in requests)
+        {
+            using var client = await connect();
+            Assert.True(client.Ask(key, version, request) is null, $"{key} responds without a login.");
+        }
     }
 
     private static byte[] CreatePostgresPacket(int code, ReadOnlySpan<byte> content)
@@ -222,30 +189,5 @@ public sealed partial class SideEntranceTests(SecuredNodes nodes) : IClassFixtur
             TopicData = [new() { Name = topic, PartitionData = [new() { Records = new Records(Batches.Plain()) }] }],
         };
         return ((ProduceResponse)client.Ask(ApiKey.Produce, 12, request)!).Responses[0].PartitionResponses[0].ErrorCode;
-    }
-
-    /// <summary>Whether the port asks for a certificate, and ends the connection of a client that has none.</summary>
-    private async Task<bool> EndsTlsWithoutCertificateAsync(int port)
-    {
-        using var socket = new TcpClient();
-        await socket.ConnectAsync(IPAddress.Loopback, port, Wait.Token());
-        await using var tls = new SslStream(socket.GetStream());
-        var options = nodes.CreateTlsOptions();
-        var isAskedForCertificate = false;
-        options.LocalCertificateSelectionCallback = (_, _, _, serverCertificate, _) =>
-        {
-            isAskedForCertificate |= serverCertificate is not null;
-            return null;
-        };
-        try
-        {
-            // With TLS 1.3, a client learns of its rejection only after the handshake.
-            await tls.AuthenticateAsClientAsync(options, Wait.Token());
-            return await tls.ReadAsync(new byte[1], Wait.Token()) == 0 && isAskedForCertificate;
-        }
-        catch (Exception e) when (e is AuthenticationException or IOException)
-        {
-            return isAskedForCertificate;
-        }
     }
 }
