@@ -12,12 +12,12 @@ namespace Milena.Faults.Tests;
 internal sealed class UpgradeLoad : IDisposable
 {
     public const string Topic = "orders";
+    public const string Group = "billing";
     public const int Partitions = 4;
 
-    private const string Group = "billing";
     private const int MinRecordsPerPartition = 250;
 
-    private readonly string _bootstrap;
+    private readonly Dictionary<string, string> _settings;
     private readonly CancellationTokenSource _stop = new();
     private readonly ConcurrentDictionary<TopicPartitionOffset, long> _acknowledged = [];
     private readonly ConcurrentQueue<string> _rejected = [];
@@ -28,9 +28,10 @@ internal sealed class UpgradeLoad : IDisposable
     // Campaign's static constructor loads the packaged librdkafka rather than an older system version.
     static UpgradeLoad() => RuntimeHelpers.RunClassConstructor(typeof(Campaign).TypeHandle);
 
-    public UpgradeLoad(string bootstrap)
+    /// <param name="login">The clients' security settings; null for none.</param>
+    public UpgradeLoad(string bootstrap, ClientConfig? login = null)
     {
-        _bootstrap = bootstrap;
+        _settings = new Dictionary<string, string>(login ?? new ClientConfig()) { ["bootstrap.servers"] = bootstrap };
         _writer = Task.Factory.StartNew(ProduceUntilStopped, TaskCreationOptions.LongRunning);
         _reader = Task.Factory.StartNew(ConsumeUntilStopped, TaskCreationOptions.LongRunning);
     }
@@ -62,9 +63,8 @@ internal sealed class UpgradeLoad : IDisposable
         Assert.Empty(_rejected);
 
         using var consumer = new ConsumerBuilder<Ignore, long>(
-            new ConsumerConfig
+            new ConsumerConfig(_settings.ToDictionary())
             {
-                BootstrapServers = _bootstrap,
                 GroupId = Group,
                 EnableAutoCommit = false,
                 EnablePartitionEof = true,
@@ -110,9 +110,8 @@ internal sealed class UpgradeLoad : IDisposable
     private void ProduceUntilStopped()
     {
         using var producer = new ProducerBuilder<Null, long>(
-            new ProducerConfig
+            new ProducerConfig(_settings.ToDictionary())
             {
-                BootstrapServers = _bootstrap,
                 EnableIdempotence = true,
                 Acks = Acks.All,
                 LingerMs = 1,
@@ -148,9 +147,8 @@ internal sealed class UpgradeLoad : IDisposable
     private void ConsumeUntilStopped()
     {
         using var consumer = new ConsumerBuilder<Ignore, long>(
-            new ConsumerConfig
+            new ConsumerConfig(_settings.ToDictionary())
             {
-                BootstrapServers = _bootstrap,
                 GroupId = Group,
                 EnableAutoCommit = false,
                 AutoOffsetReset = AutoOffsetReset.Earliest
