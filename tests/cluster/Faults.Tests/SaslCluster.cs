@@ -36,8 +36,6 @@ internal sealed class SaslCluster : IDisposable
             $"milena.add-scram=SCRAM-SHA-512=[name={Admin},password={Password}]",
             "default.replication.factor=3",
             "min.insync.replicas=2",
-            "connect.offset.storage.partitions=1",
-            "connect.status.storage.partitions=1",
 
             // On a busy machine, a new node's first TLS handshakes take longer than the default second.
             "controller.quorum.request.timeout.ms=5000",
