@@ -46,7 +46,8 @@ internal sealed class SaslCluster : IDisposable
             RevocationMode = X509RevocationMode.NoCheck,
             CustomTrustStore = { X509CertificateLoader.LoadCertificateFromFile(_certificates.Authority) },
         };
-        _http = new HttpClient(new SocketsHttpHandler { UseProxy = false, SslOptions = { CertificateChainPolicy = trust } })
+        var handler = new SocketsHttpHandler { UseProxy = false, SslOptions = { CertificateChainPolicy = trust } };
+        _http = new HttpClient(handler)
         {
             Timeout = Wait.Timeout,
             DefaultRequestHeaders = { ConnectionClose = true },

@@ -4,7 +4,7 @@ using Milena.Protocol;
 
 namespace Milena.Support;
 
-/// <summary>Sends the first request of a peer to the Akka or quorum port, and tells whether the node serves it.</summary>
+/// <summary>Sends a peer's first request to the Akka or quorum port, and tells whether the node serves it.</summary>
 public static class ClusterPortProbe
 {
     /// <summary>More than a TLS alert or a node's greeting, and less than a response to either request.</summary>
@@ -18,7 +18,9 @@ public static class ClusterPortProbe
     {
         using var origin = new MemoryStream();
         using var writer = new BinaryWriter(origin, Encoding.UTF8);
-        writer.Write([.. EncodeField(1, "milena"u8), .. EncodeField(2, "127.0.0.1"u8), .. EncodeField(4, "akka.tcp"u8)]);
+        writer.Write(EncodeField(1, "milena"u8));
+        writer.Write(EncodeField(2, "127.0.0.1"u8));
+        writer.Write(EncodeField(4, "akka.tcp"u8));
         writer.Write((byte)(3 << 3));
         writer.Write7BitEncodedInt(FreePorts.One());
 

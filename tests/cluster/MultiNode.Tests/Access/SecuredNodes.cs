@@ -75,7 +75,8 @@ public sealed class SecuredNodes : IAsyncLifetime, IDisposable
     private string FilesFolder => PathOf("files");
 
     /// <summary>The address of a service of the node process.</summary>
-    public Uri AddressOf(string service) => new($"{(ServicesHaveTls ? "https" : "http")}://127.0.0.1:{_ports[service]}");
+    public Uri AddressOf(string service) =>
+        new($"{(ServicesHaveTls ? "https" : "http")}://127.0.0.1:{_ports[service]}");
 
     /// <summary>A file in the folder of <c>milena secure init</c>.</summary>
     public string PathOf(string name) => Path.Combine(_folder, name);

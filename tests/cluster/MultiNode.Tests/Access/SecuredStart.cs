@@ -28,7 +28,8 @@ public enum SecuredSetup
 /// </summary>
 internal static class SecuredStart
 {
-    public const string NodeLogin = "PlainLoginModule required username=node password=0123456789abcdef0123456789abcdef;";
+    public const string NodeLogin =
+        "PlainLoginModule required username=node password=0123456789abcdef0123456789abcdef;";
 
     private const string InitFile = "node-1.properties";
 
