@@ -19,6 +19,7 @@ internal sealed class Trial : IAsyncDisposable
         "authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer",
         "super.users=User:ANONYMOUS;User:operator;Service:connect;Service:sql",
         "listener.name.http.plain.sasl.jaas.config=PlainLoginModule required user_operator=password;",
+        $"milena.connect.files.folders={Path.GetTempPath()}",
         "offsets.retention.check.interval.ms=1000",
         "ksql.query.retry.backoff.initial.ms=1000",
         "ksql.query.retry.backoff.max.ms=3000",
