@@ -31,10 +31,13 @@ public sealed class AclPruningTests(RuledCluster cluster) : IClassFixture<RuledC
         Assert.Contains(
             "The ACLs of User:ci are not in the file, and not pruned", run.Errors, StringComparison.Ordinal);
 
-        // A file without a section of ACLs prunes those of a deleted user.
+        // A file without a section of ACLs prunes those of a deleted user, and denies it what everybody may do.
         await PruneAsync("admin", "users: {ci: {password: {file: password}}}");
         await cluster.Broker.WaitForMetadataAsync(Wait.Token());
-        Assert.Empty(await cluster.Broker.Client.Admin.DescribeAclsAsync(new AclFilter(Principal: "User:zed")));
+        var left = await cluster.Broker.Client.Admin.DescribeAclsAsync(new AclFilter(Principal: "User:zed"));
+        Assert.Equal(
+            [(AclPermission.Deny, "kafka-cluster"), (AclPermission.Deny, "shared")],
+            left.Select(rule => (rule.Permission, rule.ResourceName)).Order());
 
         // If the file lists ACLs for the current user, that user's other ACLs are pruned after all.
         run = await PruneAsync("ci", "rules: [{user: ci, allow: all, cluster: true}]");
