@@ -20,6 +20,7 @@ public sealed class DataRules
     private readonly RuleMode _mode;
     private readonly RuleSequence _rules;
     private readonly bool _encryptsFields;
+    private readonly SchemaRule[] _encrypting;
 
     /// <summary>The rules for the encoded bytes. They run last when writing, and first when reading.</summary>
     private readonly RuleSequence _payload;
@@ -34,6 +35,7 @@ public sealed class DataRules
         _payload = new RuleSequence(
             schema.Rules!, mode, [.. rules.Where(rule => rule.Type == EncryptionRule.PayloadRuleType)]);
         _encryptsFields = mode == RuleMode.Write && _rules.Keys.Any();
+        _encrypting = [.. schema.Rules!.Encrypting];
         Keys = [.. _rules.Keys, .. _payload.Keys];
     }
 
@@ -209,8 +211,18 @@ public sealed class DataRules
         return found ?? values.FindPackedSecret(data, HasEncryptedTag);
     }
 
-    private bool IsEncrypted(FieldContext place) =>
-        _schema.Rules!.Encrypting.Any(rule => EncryptionRule.AppliesToField(rule, _schema.Rules, place));
+    private bool IsEncrypted(FieldContext place)
+    {
+        foreach (var rule in _encrypting)
+        {
+            if (EncryptionRule.AppliesToField(rule, _schema.Rules!, place))
+            {
+                return true;
+            }
+        }
+
+        return false;
+    }
 
     private bool HasEncryptedTag(string fullName, IReadOnlyList<string> inlineTags) =>
         _schema.Rules!.Encrypting.SelectMany(rule => rule.Tags)

@@ -10,6 +10,7 @@ internal sealed class EncryptedSubjects(SchemaReader reader, RegistryState state
 {
     private readonly ConcurrentDictionary<string, bool> _bySubject = new();
     private readonly ConcurrentDictionary<string, bool> _byTopic = new();
+    private readonly ConcurrentDictionary<(string Topic, bool IsKey), string> _subjects = new();
 
     /// <summary>Records of a subject that is named after their type can be in any topic.</summary>
     private readonly Lazy<bool> _hasRecordSubjects = new(() => state.Subjects.Keys
@@ -29,9 +30,11 @@ internal sealed class EncryptedSubjects(SchemaReader reader, RegistryState state
             this);
 
     /// <summary>Follows an alias, but not into another context, whose schemas a broker cannot tell by their ids.</summary>
-    public string FindSubjectOf(string topic, bool isKey)
+    public string FindSubjectOf(string topic, bool isKey) => _subjects.GetOrAdd((topic, isKey), ResolveSubject, state);
+
+    private static string ResolveSubject((string Topic, bool IsKey) part, RegistryState state)
     {
-        var subject = isKey ? $"{topic}-key" : $"{topic}-value";
+        var subject = part.IsKey ? $"{part.Topic}-key" : $"{part.Topic}-value";
         var target = state.ResolveAlias(subject);
         return SubjectName.ContextOf(target) == SubjectName.DefaultContext ? target : subject;
     }

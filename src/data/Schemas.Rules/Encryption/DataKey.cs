@@ -26,7 +26,7 @@ internal sealed class DataKey(string algorithm, byte[] secret, int version = 1)
     {
         // An empty value is the default of a field that the writer has not set.
         "" or byte[] { Length: 0 } => true,
-        string text => !text.Any(char.IsWhiteSpace) && Base64.IsValid(text, out var length) && length >= TagBytes,
+        string text => !text.AsSpan().ContainsAnyWhiteSpace() && Base64.IsValid(text, out var length) && length >= TagBytes,
         byte[] bytes => bytes.Length >= TagBytes,
         _ => false,
     };

@@ -75,7 +75,16 @@ internal sealed class EncryptionRule
             return place.TypeName != FieldContext.Record;
         }
 
-        return rule.Tags.Intersect(place.Tags.Concat(set.TagsOf(place.FullName))).Any();
+        // Brokers and serializers ask for each field of each record, so the usual case allocates nothing.
+        for (var index = 0; index < place.Tags.Count; index++)
+        {
+            if (rule.Tags.Contains(place.Tags[index]))
+            {
+                return true;
+            }
+        }
+
+        return set.Tags.Count > 0 && set.TagsOf(place.FullName).Any(rule.Tags.Contains);
     }
 
     public byte[] RunOnPayload(ReadOnlySpan<byte> data, IDataKeys? keys) => EncryptOrDecrypt(data, _key, keys);

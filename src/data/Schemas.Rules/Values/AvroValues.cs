@@ -12,7 +12,12 @@ internal sealed class AvroValues(AvroSchema schema) : DataValues(schema.CreateJs
 {
     private const int MaxDepth = SchemaText.MaxDepth;
 
+    private static readonly ConditionalWeakTable<AvroField, FieldLabel> Labels = [];
+
     private readonly AvroType _type = schema.Type;
+
+    /// <summary>The parts of a <see cref="FieldContext"/> that are the same for every record.</summary>
+    private sealed record FieldLabel(string FullName, IReadOnlyList<string> Tags);
 
     public override object? Read(ReadOnlySpan<byte> data)
     {
@@ -321,6 +326,9 @@ internal sealed class AvroValues(AvroSchema schema) : DataValues(schema.CreateJs
         return best;
     }
 
+    private static FieldLabel CreateLabel(AvroField field, AvroType record) =>
+        new($"{record.Name!.Full}.{field.Name}", ReadTags(field));
+
     private static object? ChangeFields(AvroType type, object? value, FieldChange change, FieldContext? place)
     {
         // The value may be the result of another rule, and can then be nested to any depth.
@@ -362,8 +370,8 @@ internal sealed class AvroValues(AvroSchema schema) : DataValues(schema.CreateJs
 
                 foreach (var field in type.Fields.Where(field => record.ContainsKey(field.Name)))
                 {
-                    var within =
-                        new FieldContext(record, $"{type.Name!.Full}.{field.Name}", field.Name, "", ReadTags(field));
+                    var (fullName, tags) = Labels.GetOrAdd(field, CreateLabel, type);
+                    var within = new FieldContext(record, fullName, field.Name, "", tags);
                     ChangeMember(record, field.Name, field.Type, change, within);
                 }
 
