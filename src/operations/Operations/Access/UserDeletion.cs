@@ -14,9 +14,10 @@ public static class UserDeletion
             string user, CancellationToken cancellation = default)
         {
             var users = await admin.DescribeScramUsersAsync(cancellation).ConfigureAwait(false);
-            var (obsolete, denials) = await PlanRulesAsync(admin, user, cancellation).ConfigureAwait(false);
+            var plan = await PlanRulesAsync(admin, user, cancellation).ConfigureAwait(false);
+            List<AclRule> denials = [.. plan.FirstDenials, .. plan.LastDenials];
             var hasPassword = users.ContainsKey(user);
-            if (!hasPassword && obsolete.Count == 0)
+            if (!hasPassword && plan.Obsolete.Count == 0 && denials.Count == 0)
             {
                 return null;
             }
@@ -66,17 +67,14 @@ public static class UserDeletion
         /// </remarks>
         public async Task DeleteUserAsync(string user, CancellationToken cancellation = default)
         {
-            var (obsolete, denials) = await PlanRulesAsync(admin, user, cancellation).ConfigureAwait(false);
-            if (denials.Count > 0)
-            {
-                (await admin.CreateAclsAsync(denials, cancellation).ConfigureAwait(false)).ThrowIfFailed();
-            }
-
-            var rulesByIsLast = obsolete.ToLookup(
+            var plan = await PlanRulesAsync(admin, user, cancellation).ConfigureAwait(false);
+            await CreateRulesAsync(admin, plan.FirstDenials, cancellation).ConfigureAwait(false);
+            var rulesByIsLast = plan.Obsolete.ToLookup(
                 rule => rule.Permission == AclPermission.Deny || AllowsChangingAcls(rule));
             await DeleteRulesAsync(admin, rulesByIsLast[false], cancellation).ConfigureAwait(false);
             await admin.DeletePasswordsAsync(user, cancellation).ConfigureAwait(false);
             await DeleteRulesAsync(admin, rulesByIsLast[true], cancellation).ConfigureAwait(false);
+            await CreateRulesAsync(admin, plan.LastDenials, cancellation).ConfigureAwait(false);
         }
 
         /// <summary>Deletes the passwords of a user. Its ACLs stay.</summary>
@@ -99,18 +97,16 @@ public static class UserDeletion
             Operation: AclOperation.All or AclOperation.Alter,
         };
 
-    /// <returns>The rules to delete, and the denials that must take their place.</returns>
     /// <remarks>
     /// The user's connectors and queries outlive it, and it may have another login. So it is denied what everybody or
     /// a group may do, and the resources that would be open without its rules.
     /// </remarks>
-    private static async Task<(List<AclRule> Obsolete, List<AclRule> Denials)> PlanRulesAsync(
-        AdminClient admin, string user, CancellationToken cancellation)
+    private static async Task<RulePlan> PlanRulesAsync(AdminClient admin, string user, CancellationToken cancellation)
     {
         var principal = $"User:{user}";
         if (principal == AccessRule.Everyone)
         {
-            return ([], []);
+            return new RulePlan([], [], []);
         }
 
         var rules = await admin.FindRulesAsync([new()], cancellation).ConfigureAwait(false) ?? [];
@@ -119,6 +115,7 @@ public static class UserDeletion
             .Select(rule => DenyResource(rule) with { Operation = rule.Operation })
             .Distinct()
             .ToList();
+        var lastDenials = denials.FindAll(rule => rule.ResourceType == AclResourceType.Cluster);
         var policies = await admin.ListPoliciesAsync(cancellation).ConfigureAwait(false);
         var isClosedWithoutRule = policies.Count > 0 && !policies.Any(policy => policy.Policy.AllowWithoutRule);
         if (!isClosedWithoutRule)
@@ -126,7 +123,9 @@ public static class UserDeletion
             denials.AddRange(rulesByIsOwn[true].Select(DenyResource).Except(rulesByIsOwn[false].Select(DenyResource)));
         }
 
-        return ([.. rulesByIsOwn[true].Except(denials)], denials);
+        var own = rulesByIsOwn[true].ToList();
+        return new RulePlan(
+            [.. own.Except(denials)], [.. denials.Except(lastDenials).Except(own)], [.. lastDenials.Except(own)]);
 
         AclRule DenyResource(AclRule rule) =>
             new(rule.ResourceType, rule.ResourceName, principal, AclOperation.All, AclPermission.Deny, rule.Pattern);
@@ -135,6 +134,14 @@ public static class UserDeletion
     private static bool IsSharedPermission(AclRule rule) =>
         rule.Permission == AclPermission.Allow
         && (rule.Principal == AccessRule.Everyone || rule.Principal.StartsWith("Group:", StringComparison.Ordinal));
+
+    private static async Task CreateRulesAsync(AdminClient admin, List<AclRule> rules, CancellationToken cancellation)
+    {
+        if (rules.Count > 0)
+        {
+            (await admin.CreateAclsAsync(rules, cancellation).ConfigureAwait(false)).ThrowIfFailed();
+        }
+    }
 
     private static async Task DeleteRulesAsync(
         AdminClient admin, IEnumerable<AclRule> rules, CancellationToken cancellation)
@@ -163,4 +170,7 @@ public static class UserDeletion
             return 0;
         }
     }
+
+    /// <param name="LastDenials">Those on the cluster, which would stop a user that deletes itself.</param>
+    private sealed record RulePlan(List<AclRule> Obsolete, List<AclRule> FirstDenials, List<AclRule> LastDenials);
 }

@@ -106,9 +106,11 @@ public sealed class DelegationTokenCommandTests(TokenCluster cluster) : IClassFi
         await cluster.Broker.WaitForMetadataAsync(Wait.Token());
 
         var run = await RunAsync("admin", "user", "delete", "guest", "--yes");
+        var withoutAcls = await RunAsync("admin", "user", "delete", "visitor", "--yes");
 
         await admin.DeleteRuleAsync(ofEverybody);
         await cluster.Broker.WaitForMetadataAsync(Wait.Token());
+        Assert.Contains("visitor keeps ACLs that deny it the topic 'menus'", withoutAcls.Errors);
         Assert.Contains("guest has no password in the cluster", run.Errors);
         Assert.Equal(
             [own with { ResourceName = "menus", Permission = AclPermission.Deny }],
