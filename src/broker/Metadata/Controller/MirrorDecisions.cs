@@ -232,7 +232,11 @@ public static class MirrorDecisions
         List<MirroredTopic> inCutover = [.. states[MirrorState.CatchingUp], .. states[MirrorState.Sealing]];
         List<MirroredTopic> following = [.. states[MirrorState.Following]];
         List<MirroredTopic> inFailback = [.. states[MirrorState.Returning], .. states[MirrorState.HandingBack]];
-        if (!isForced && FindCutoverObstacle(following, inCutover, inFailback) is { } error)
+
+        // The topics of a mirror that waits for an owner count as paused, until the real request has taken it over.
+        var awaitsTakeover = request.ValidateOnly && image.Mirrors.ByName[request.Mirror].OwnerProblem is not null;
+        List<MirroredTopic> paused = awaitsTakeover ? [] : following.FindAll(topic => topic.IsPaused);
+        if (!isForced && FindCutoverObstacle(following, paused, inCutover, inFailback) is { } error)
         {
             return Reject(ErrorCode.InvalidRequest, error);
         }
@@ -259,14 +263,16 @@ public static class MirrorDecisions
 
     /// <returns>Why only a forced cutover can start now; null if a clean one can.</returns>
     private static string? FindCutoverObstacle(
-        List<MirroredTopic> following, List<MirroredTopic> inCutover, List<MirroredTopic> inFailback)
+        List<MirroredTopic> following,
+        List<MirroredTopic> paused,
+        List<MirroredTopic> inCutover,
+        List<MirroredTopic> inFailback)
     {
         if (inFailback.Count > 0)
         {
             return $"{DescribeTopicsAsSubject(inFailback)} in failback. To end that, even if the source lacks records, add --now.";
         }
 
-        var paused = following.FindAll(topic => topic.IsPaused);
         if (paused.Count > 0)
         {
             return $"{DescribeTopicsAsSubject(paused)} paused, and cannot get the last records.";

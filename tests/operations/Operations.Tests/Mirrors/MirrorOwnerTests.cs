@@ -72,6 +72,7 @@ public sealed class MirrorOwnerTests : IAsyncLifetime
 
         await target.Admin.DeleteAclsAsync([new(ResourceName: OpsAlters.ResourceName)]);
         await WaitForFailureAsync(target, "lacks Alter");
+        await target.Admin.BeginMirrorSwitchAsync(Mirror, ["orders"], now: false, Wait.Timeout, validateOnly: true);
         await target.Admin.SwitchMirrorAsync(Mirror, ["orders"], now: false, Wait.Timeout);
         var settings = (await target.Admin.DescribeMirrorsAsync(Mirror))[0].Settings;
         Assert.EndsWith("User:ANONYMOUS", settings["owner"], StringComparison.Ordinal);
