@@ -119,8 +119,9 @@ public sealed class StatementMirror(
                 EditCatalog edit => EditEffects.KeepTopics(edit),
                 var other => other,
             };
+            var owned = change with { Owner = Owner?.ToString() };
             await WriteCommandAsync(
-                statement.Record.Key ?? "", statement.Command! with { Plan = null }, change, origin, cancellation);
+                statement.Record.Key ?? "", statement.Command! with { Plan = null }, owned, origin, cancellation);
         }
 
         await localReplay.CatchUpAsync(own, TrackLocalStatement, cancellation);
@@ -561,10 +562,13 @@ public sealed class StatementMirror(
             origin => origin.StartsWith($"pause:{query.Group}:", StringComparison.Ordinal));
         var verb = isPaused ? "pause" : "resume";
         var text = isPaused ? FormatPause(query) : FormatResume(query);
+
+        // A query that has run keeps its owner, who may be a user that has taken it over.
+        var owner = query.Owner is null || query.IsUnstartedCopy ? Owner?.ToString() : null;
         return WriteCommandAsync(
             $"{verb}/{query.Id}/execute",
             Command.Of(text, new Dictionary<string, string>(), options.Settings),
-            new PauseOrResume(query.Id, isPaused),
+            new PauseOrResume(query.Id, isPaused) { Owner = owner },
             $"{verb}:{query.Group}:{failbacks}",
             cancellation);
     }
@@ -577,7 +581,7 @@ public sealed class StatementMirror(
             JsonSerializer.SerializeToUtf8Bytes(command, CommandJson.Default.Command),
             headers:
             [
-                new(SavedPlan.Header, SavedPlan.Write(change with { Owner = Owner?.ToString() })),
+                new(SavedPlan.Header, SavedPlan.Write(change)),
                 new(CommandRecord.OriginHeader, Encoding.UTF8.GetBytes(origin)),
             ],
             partition: 0,
