@@ -4,7 +4,7 @@
 # OLD and NEW are programs or their folders: unpacked archives, installed packages or builds. After a package was installed over OLD, name it twice.
 # Every node that runs OLD is stopped when GET /health/safe-to-restart allows it, and started as NEW with the same arguments, variables and folder.
 # The next one follows when it is ready. The same command with both names exchanged goes back. Nodes need --metrics-listen, or its setting.
-# A secured node shows its release level, which keeps a downgrade from stopping it, only to a user in ~/.netrc.
+# A secured node hides its release level, so a downgrade stops it before the cluster refuses the older program.
 # Environment: TIMEOUT_SECONDS, or PATIENCE, is how long each wait may take (600).
 # Nodes that a service manager runs: docs/operate/upgrade.md.
 set -euo pipefail
@@ -95,7 +95,7 @@ for pid in "${nodes[@]}"; do
   env -i "${variables[@]}" "$new" --help >/dev/null || fail "$new does not run here. Process $pid has not been touched."
   wait_for "$pid" "$health/health/safe-to-restart"
   # The cluster would refuse the node too, but only after it has stopped. Releases before 0.5.0 have no such metric.
-  level=$(curl --silent --netrc-optional --max-time 10 "http://$health/metrics" | sed -nE 's/^milena_release_level(\{.*\})? ([0-9]+)$/\2/p') || true
+  level=$(curl --silent --max-time 10 "http://$health/metrics" | sed -nE 's/^milena_release_level(\{.*\})? ([0-9]+)$/\2/p') || true
   [ -z "$level" ] || [ -z "$release" ] || [ "$release" -ge "$level" ] ||
     fail "The cluster uses features of release 0.$level.0, and refuses $new. Process $pid has not been touched. Downgrades are not supported."
   kill -TERM "$pid"
