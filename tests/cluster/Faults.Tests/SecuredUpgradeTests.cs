@@ -37,7 +37,8 @@ public sealed class SecuredUpgradeTests(ITestOutputHelper output) : IDisposable
         await RestartEachNodeAsync(cluster, release.Program, load);
         WaitUntilHealthy(cluster);
 
-        cluster.Settings.AddRange([OptionalLogin, $"milena.connect.files.folders={_files}"]);
+        cluster.Settings.AddRange(
+            [OptionalLogin, $"milena.connect.files.folders={_files}", $"milena.default-owner=User:{SaslCluster.Admin}"]);
         await RestartEachNodeAsync(cluster, NodeProcess.Program, load);
         Wait.Until(() => cluster.Run("doctor").Output.Contains(OptionalLogin, StringComparison.Ordinal));
 
@@ -80,16 +81,15 @@ public sealed class SecuredUpgradeTests(ITestOutputHelper output) : IDisposable
     }
 
     /// <summary>Tries each port but the Kafka listener without a login.</summary>
-    private static async Task AssertPortsAsync(SaslCluster cluster, string connectScheme, bool areOpen)
+    private static async Task AssertPortsAsync(SaslCluster cluster, string scheme, bool areOpen)
     {
         var expected = areOpen ? HttpStatusCode.OK : HttpStatusCode.Unauthorized;
         foreach (var node in cluster.Nodes)
         {
             Assert.Equal(areOpen, await IsServedAsync(node.AkkaPort, ClusterPortProbe.CreateAkkaHandshake()));
             Assert.Equal(areOpen, await IsServedAsync(node.QuorumPort, ClusterPortProbe.CreateKafkaRequest()));
-            var metrics = await cluster.RequestAsync(user: null, $"http://{node.MetricsAddress}/metrics");
-            var plugins = await cluster.RequestAsync(
-                user: null, $"{connectScheme}://{node.ConnectAddress}/connector-plugins");
+            var metrics = await cluster.RequestAsync(user: null, $"{scheme}://{node.MetricsAddress}/metrics");
+            var plugins = await cluster.RequestAsync(user: null, $"{scheme}://{node.ConnectAddress}/connector-plugins");
             Assert.Equal((expected, expected), (metrics.Status, plugins.Status));
         }
     }
