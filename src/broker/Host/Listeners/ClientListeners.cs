@@ -164,12 +164,6 @@ internal sealed class ClientListeners : IAsyncDisposable
         // Apply the dynamic settings before opening, so that a listener that the operator has removed never accepts a
         // client. A failure can be ignored here, because the loop below retries and logs it.
         await ReconcileListenersAsync();
-        var listeners = _running.Select(running => running.Listener);
-        if (_desired.FindLateLogin(listeners, _metadata.Current, _security) is { } lateLogin)
-        {
-            throw new StartupException(lateLogin);
-        }
-
         _running.ForEach(running => running.Socket.Open());
         InProcess!.Open();
         IsOpen = true;
@@ -414,6 +408,7 @@ internal sealed class ClientListeners : IAsyncDisposable
 
     /// <summary>Closes and binds listeners as the current settings say, as far as that is possible.</summary>
     /// <returns>The first error, or null if all settings were applied.</returns>
+    /// <inheritdoc cref="OpenAsync" path="/exception"/>
     private async Task<StartupException?> ReconcileListenersAsync()
     {
         var image = _metadata.Current;
@@ -429,6 +424,12 @@ internal sealed class ClientListeners : IAsyncDisposable
         catch (StartupException e)
         {
             return e;
+        }
+
+        // Checked before binding, because a listener whose port is taken would otherwise open later.
+        if (_desired.FindLateLogin(desired, image, _security) is { } lateLogin)
+        {
+            throw new StartupException(lateLogin);
         }
 
         foreach (var removed in _running.Where(running => !desired.Exists(running.CanServe)))

@@ -46,7 +46,8 @@ internal sealed class DesiredListeners(NodeConfiguration configuration)
     /// <returns>An error message with the lines to add, or null.</returns>
     public string? FindLateLogin(IEnumerable<Listener> listeners, MetadataImage image, ListenerSecurity security)
     {
-        if (configuration.IsSecured || listeners.FirstOrDefault(one => security.RequiresLogin(one, image)) is not { } late)
+        var late = listeners.FirstOrDefault(listener => security.RequiresLogin(listener, image));
+        if (configuration.IsSecured || late is null)
         {
             return null;
         }

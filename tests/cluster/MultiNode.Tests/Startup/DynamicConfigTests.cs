@@ -169,6 +169,29 @@ public sealed class DynamicConfigTests
         Assert.EndsWith("\nssl.client.auth=required", error.Message);
     }
 
+    [Fact]
+    public async Task A_stored_first_login_fails_the_start_also_while_its_port_is_taken()
+    {
+        var port = FreePorts.One();
+        string[] open = ["--set", $"listeners={MainListener}"];
+        string[] secured =
+        [
+            .. open, "--set", "authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer",
+            "--set", "super.users=User:ANONYMOUS",
+        ];
+        await using var cluster = new InProcessCluster(1);
+        var node = await cluster.StartAsync(1, more: secured);
+        var added = AlterAt(
+            node.Bound[0].Port, BrokerResource, [("listeners", $"{MainListener},SASL_PLAINTEXT://127.0.0.1:{port}")]);
+        Assert.Equal(ErrorCode.None, added.ErrorCode);
+        await cluster.StopAsync(1);
+        using var occupied = OccupyPort(port);
+
+        var error = await Assert.ThrowsAsync<StartupException>(() => cluster.StartAsync(1, more: open));
+
+        Assert.Contains("SASL_PLAINTEXT needs a login", error.Message);
+    }
+
     private static TcpListener OccupyPort(int port)
     {
         var listener = new TcpListener(IPAddress.Loopback, port);
