@@ -70,7 +70,7 @@ internal sealed class DebugBundle(
         List<Func<Task>> parts =
         [
             CollectBrokersAsync,
-            () => CollectCommandOutputAsync(RecordTexts.Verdict, "doctor"),
+            () => CollectCommandOutputAsync(RecordTexts.Findings, "doctor"),
             () => CollectCommandOutputAsync("cluster/health.jsonl", "cluster", "health"),
             () => CollectCommandOutputAsync("cluster/quorum.jsonl", "cluster", "quorum"),
             () => CollectCommandOutputAsync("cluster/log-directories.jsonl", "partition", "directories"),

@@ -12,7 +12,7 @@ namespace Milena.Cli.Diagnostics;
 /// </remarks>
 internal static partial class RecordTexts
 {
-    public const string Verdict = "verdict.jsonl";
+    public const string Findings = "verdict.jsonl";
     public const string ConnectorStatus = "connectors/status.json";
     public const string SqlCatalog = "sql/catalog.json";
     public const string Logs = "logs/";
@@ -51,7 +51,7 @@ internal static partial class RecordTexts
     /// <param name="part">The name of the part in the bundle.</param>
     public static string RemoveFrom(string part, string text) => part switch
     {
-        Verdict => MapLines(text, ShortenFinding),
+        Findings => MapLines(text, ShortenFinding),
         ConnectorStatus or SqlCatalog => KeepNames(JsonNode.Parse(text), member: "")?.ToJsonString() ?? text,
         _ when part.StartsWith(Logs, StringComparison.Ordinal) => MapLines(text, FilterLogLine),
         _ when part.StartsWith(Metrics, StringComparison.Ordinal) => MapLines(text, FilterMetricsLine),
