@@ -4,7 +4,7 @@ namespace Milena.Remoting;
 
 /// <summary>Where a node listens for Akka remoting, as a user writes it: <c>akka.tcp://SYSTEM@HOST:PORT</c>.</summary>
 /// <param name="System">The name of the nodes' actor system; <c>milena</c> by default.</param>
-public sealed record ClusterAddress(string System, string Host, int Port)
+internal sealed record ClusterAddress(string System, string Host, int Port)
 {
     /// <summary>How an address for Akka remoting begins.</summary>
     public const string Scheme = "akka.tcp://";

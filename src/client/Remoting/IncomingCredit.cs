@@ -4,7 +4,7 @@ namespace Milena.Remoting;
 /// The receiving side of a session's flow control. Checks that no <see cref="Piece"/> (chunk of the byte stream) is
 /// missing, and decides when to report the consumed bytes, which lets the sender send more.
 /// </summary>
-public sealed class IncomingCredit(int window)
+internal sealed class IncomingCredit(int window)
 {
     private const int ReportsPerWindow = 4;
 

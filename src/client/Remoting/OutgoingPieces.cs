@@ -7,7 +7,7 @@ namespace Milena.Remoting;
 /// <remarks>One writer at a time; <see cref="Taken"/> and <see cref="End"/> may come from any thread.</remarks>
 /// <param name="send">Gives a piece to the transport. Must be quick.</param>
 /// <param name="window">How many unconsumed bytes the receiver allows.</param>
-public sealed class OutgoingPieces(Action<Piece> send, int window)
+internal sealed class OutgoingPieces(Action<Piece> send, int window)
 {
     private readonly Lock _gate = new();
     private byte[] _buffer = [];

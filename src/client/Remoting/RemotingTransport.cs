@@ -85,8 +85,12 @@ public sealed class RemotingTransport : ITransport
         SecurityOptions security, string systemName = DefaultSystemName, SessionSettings? settings = null) =>
         new(new ClientSecurity(security with { Tls = security.Tls ?? new TlsOptions() }), systemName, settings);
 
-    /// <inheritdoc/>
-    public async Task<IBrokerConnection> ConnectAsync(
+    Task<IBrokerConnection> ITransport.ConnectAsync(
+        string host, int port, string? clientId, TimeSpan timeout, CancellationToken cancellation) =>
+        ConnectAsync(host, port, clientId, timeout, cancellation);
+
+    /// <inheritdoc cref="ITransport.ConnectAsync"/>
+    internal async Task<IBrokerConnection> ConnectAsync(
         string host, int port, string? clientId, TimeSpan timeout, CancellationToken cancellation)
     {
         if (_security is not null)

@@ -5,7 +5,7 @@ namespace Milena.Remoting;
 /// <summary>
 /// A message between a client and a node's gateway. <see cref="SessionSerializer"/> defines the wire format.
 /// </summary>
-public interface ISessionMessage;
+internal interface ISessionMessage;
 
 /// <summary>
 /// A client's request for a session. The client repeats it until it is served, and the gateway gives a known client the
@@ -14,28 +14,28 @@ public interface ISessionMessage;
 /// <param name="MinVersion">The oldest version of these messages that the client understands.</param>
 /// <param name="MaxVersion">The newest one.</param>
 /// <param name="Window">How many bytes the gateway may send before the client must report them as consumed.</param>
-public sealed record OpenSession(short MinVersion, short MaxVersion, int Window) : ISessionMessage;
+internal sealed record OpenSession(short MinVersion, short MaxVersion, int Window) : ISessionMessage;
 
 /// <summary>The gateway has opened a session. The client sends its pieces to the sender of this message.</summary>
 /// <param name="Version">The newest version that both understand.</param>
 /// <param name="Window">How many bytes the client may send before the gateway must report them as consumed.</param>
-public sealed record SessionOpened(short Version, int Window) : ISessionMessage;
+internal sealed record SessionOpened(short Version, int Window) : ISessionMessage;
 
 /// <summary>
 /// Ends a session; either side may send it. The gateway also sends it instead of <see cref="SessionOpened"/> to reject
 /// a session.
 /// </summary>
 /// <param name="Reason">A sentence for the log of the other side, without a full stop.</param>
-public sealed record SessionEnded(string Reason) : ISessionMessage;
+internal sealed record SessionEnded(string Reason) : ISessionMessage;
 
 /// <summary>
 /// The total bytes consumed in this session. The other side may send one window beyond that. Also serves as a
 /// heartbeat.
 /// </summary>
-public sealed record BytesTaken(long Bytes) : ISessionMessage;
+internal sealed record BytesTaken(long Bytes) : ISessionMessage;
 
 /// <summary>A message of a later version, which is ignored.</summary>
-public sealed record UnknownMessage(string Manifest) : ISessionMessage;
+internal sealed record UnknownMessage(string Manifest) : ISessionMessage;
 
 /// <summary>
 /// A chunk of a session's byte stream in one direction. The stream contains Kafka frames, as on a TCP connection.
@@ -50,7 +50,7 @@ public sealed record UnknownMessage(string Manifest) : ISessionMessage;
 /// n           body
 /// </code>
 /// </remarks>
-public sealed class Piece : ISessionMessage
+internal sealed class Piece : ISessionMessage
 {
     /// <summary>
     /// The maximum size of a piece, including its header. It is small because a heartbeat between nodes may have to

@@ -2,6 +2,7 @@ using Milena.Metadata.Image;
 using Milena.Model;
 using Milena.Network;
 using Milena.Protocol;
+using Milena.Wire;
 
 namespace Milena.Testing;
 
@@ -68,7 +69,7 @@ internal static class ClusterSetup
             return;
         }
 
-        await using var transport = new InProcessTransport(nodes[0].InProcess!);
+        await using ITransport transport = new InProcessTransport(nodes[0].InProcess!);
         await using var connection = await transport.ConnectAsync(
             nodes[0].InProcess!.Host,
             nodes[0].Port,

@@ -6,7 +6,7 @@ namespace Milena.Schemas.Rules;
 /// Converts data from one version of a subject to another, with the migration rules of the versions in between.
 /// Thread-safe.
 /// </summary>
-public sealed class DataMigration
+internal sealed class DataMigration
 {
     private readonly RegisteredSchema _writer;
     private readonly RegisteredSchema _reader;

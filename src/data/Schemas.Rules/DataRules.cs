@@ -10,7 +10,7 @@ namespace Milena.Schemas.Rules;
 /// <summary>
 /// Runs a schema's data rules, in the same order and with the same meaning as Confluent's clients. Thread-safe.
 /// </summary>
-public sealed class DataRules
+internal sealed class DataRules
 {
     private const string Hidden = "<REDACTED>";
 

@@ -5,7 +5,7 @@ namespace Milena.Schemas;
 /// <summary>
 /// Decodes the text of a schema from files and requests, and defines the limits on its size and depth.
 /// </summary>
-public static class SchemaText
+internal static class SchemaText
 {
     /// <summary>
     /// The maximum length in characters. At four times Kafka's default record size, it fits any stored schema.

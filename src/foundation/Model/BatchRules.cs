@@ -54,10 +54,10 @@ public interface IRecordCheck
 }
 
 /// <summary>One refused record of a batch, for Produce v8 and up (KIP-467).</summary>
-public readonly record struct RecordError(int BatchIndex, string Message);
+internal readonly record struct RecordError(int BatchIndex, string Message);
 
 /// <summary>What <see cref="BatchValidator"/> found.</summary>
-public readonly struct BatchValidation
+internal readonly struct BatchValidation
 {
     /// <summary>Why the batch is refused; <see cref="ErrorCode.None"/> if it is valid.</summary>
     public ErrorCode Error { get; init; }

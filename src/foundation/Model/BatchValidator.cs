@@ -10,7 +10,7 @@ namespace Milena.Model;
 /// It recompresses the batch if the topic specifies another codec. Kafka does not check the offset deltas of
 /// uncompressed records. This validator rejects gaps with every codec, because lookups rely on the deltas.
 /// </remarks>
-public static class BatchValidator
+internal static class BatchValidator
 {
     private const int MaxRecordErrorsInMessage = 3;
 

@@ -26,7 +26,7 @@ public enum CompressionCodec
 /// <summary>
 /// Compresses and decompresses the records section of a batch, in pooled buffers and with a limit on the output size.
 /// </summary>
-public static class Compression
+internal static class Compression
 {
     /// <summary>The decompressed size that is allowed for every batch, however small.</summary>
     public const int MinDecompressedBound = 16 << 20;

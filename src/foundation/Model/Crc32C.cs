@@ -11,7 +11,7 @@ namespace Milena.Model;
 /// is therefore split into blocks of three lanes, whose CRCs are computed in an interleaved loop. Combining the lanes
 /// has a fixed cost, so long lanes go first, and short ones take most of the rest.
 /// </remarks>
-public static class Crc32C
+internal static class Crc32C
 {
     private const int LongLaneBytes = 1024;
     private const int ShortLaneBytes = 80;

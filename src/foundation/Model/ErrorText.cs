@@ -4,7 +4,7 @@ namespace Milena.Model;
 /// Limits the length of error messages. They quote what the client sent, which may already be as long as a protocol
 /// string can be.
 /// </summary>
-public static class ErrorText
+internal static class ErrorText
 {
     /// <summary>
     /// The maximum length in characters. Even when encoded as UTF-8, such a message fits in a protocol string.

@@ -1,7 +1,7 @@
 namespace Milena.Model;
 
 /// <summary>The names and limits that brokers and clients share for topics with a key index.</summary>
-public static class KeyIndexes
+internal static class KeyIndexes
 {
     /// <summary>The topic setting that turns the index on.</summary>
     public const string Setting = "milena.key.index";

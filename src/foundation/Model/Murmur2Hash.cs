@@ -3,7 +3,7 @@ using System.Buffers.Binary;
 namespace Milena.Model;
 
 /// <summary>The hash by which the Java client chooses a key's partition.</summary>
-public static class Murmur2Hash
+internal static class Murmur2Hash
 {
     private const uint Seed = 0x9747b28c;
     private const uint Multiplier = 0x5bd1e995;

@@ -3,7 +3,7 @@ using System.Buffers.Binary;
 namespace Milena.Model;
 
 /// <summary>The records field of a produce request, before its batch is validated.</summary>
-public static class ProducedRecords
+internal static class ProducedRecords
 {
     // A length below the smallest message of any format is corrupt. A length between that and a v2 header is left for
     // the validator to refuse.

@@ -6,7 +6,7 @@ namespace Milena.Model;
 /// Collects records and writes them as one v2 batch; for coordinators, the metadata log, clients and tests.
 /// </summary>
 /// <remarks>Not for the produce path, which stores the client's own bytes.</remarks>
-public sealed class RecordBatchBuilder : IDisposable
+internal sealed class RecordBatchBuilder : IDisposable
 {
     private const int InitialRecordBytes = 512;
     private readonly PooledBytes _batch;

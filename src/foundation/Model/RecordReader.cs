@@ -41,7 +41,7 @@ public readonly ref struct RecordView
 /// When <see cref="TryRead"/> returns false, <see cref="Failed"/> distinguishes corrupt data from the end of the
 /// section, and <see cref="Position"/> is the end of the last valid record.
 /// </remarks>
-public ref struct RecordReader(ReadOnlySpan<byte> records)
+internal ref struct RecordReader(ReadOnlySpan<byte> records)
 {
     private readonly ReadOnlySpan<byte> _records = records;
     private int _position;

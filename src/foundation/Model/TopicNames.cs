@@ -4,7 +4,7 @@ using System.Collections.Frozen;
 namespace Milena.Model;
 
 /// <summary>Kafka's rules for topic names.</summary>
-public static class TopicNames
+internal static class TopicNames
 {
     /// <summary>
     /// The maximum length of a topic name. A partition's folder name appends a dash, the partition number and sometimes

@@ -3,7 +3,7 @@ using System.Buffers.Text;
 namespace Milena.Model;
 
 /// <summary>Kafka writes a UUID as the URL-safe base64 of its 16 big-endian bytes, without padding.</summary>
-public static class Uuid
+internal static class Uuid
 {
     private const int Bytes = 16;
 

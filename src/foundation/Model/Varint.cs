@@ -3,7 +3,7 @@ namespace Milena.Model;
 /// <summary>
 /// Base-128 integers: unsigned, and zigzag as records use them. Readers advance the position only when they succeed.
 /// </summary>
-public static class Varint
+internal static class Varint
 {
     /// <summary>The most bytes that a 32-bit number takes.</summary>
     public const int MaxBytes32 = 5;

@@ -7,7 +7,7 @@ namespace Milena.Wire;
 /// Disposing returns the buffer to the pool, which saves an allocation; byte fields must not be read afterwards.
 /// Otherwise the buffer is garbage-collected.
 /// </remarks>
-public readonly struct Answer<T>(T message, byte[]? buffer = null) : IDisposable, IEquatable<Answer<T>>
+internal readonly struct Answer<T>(T message, byte[]? buffer = null) : IDisposable, IEquatable<Answer<T>>
 {
     /// <summary>The decoded response.</summary>
     public T Message { get; } = message;

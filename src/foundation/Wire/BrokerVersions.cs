@@ -4,7 +4,7 @@ using Milena.Protocol;
 namespace Milena.Wire;
 
 /// <summary>The newest version of each API that a broker and this program both know.</summary>
-public sealed class BrokerVersions
+internal sealed class BrokerVersions
 {
     /// <summary>
     /// The version of ApiVersions that a client sends first. Older brokers refuse it with a response that the client

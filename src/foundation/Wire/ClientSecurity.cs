@@ -73,7 +73,7 @@ public sealed class ClientSecurity
         new(this, _options, new ExternalLogin(principal, isRequired));
 
     /// <inheritdoc cref="SaslClient.LogInAsync"/>
-    public async Task<TimeSpan?> LogInAsync(SoleRequest ask, CancellationToken cancellation)
+    internal async Task<TimeSpan?> LogInAsync(SoleRequest ask, CancellationToken cancellation)
     {
         if (_external is not null)
         {

@@ -6,7 +6,7 @@ using Milena.Protocol;
 namespace Milena.Wire;
 
 /// <summary>The wire format of requests and responses: an int32 length, a header, the message.</summary>
-public static class Frames
+internal static class Frames
 {
     /// <summary>The largest response that a client accepts: the size limit of an array.</summary>
     public const int MaxBytes = int.MaxValue - 64;

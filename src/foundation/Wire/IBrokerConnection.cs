@@ -16,7 +16,7 @@ public interface ITransport : IAsyncDisposable
     /// Nothing listens at the address, or the server is not a broker that supports this transport.
     /// </exception>
     /// <exception cref="TimeoutException">No response came in time.</exception>
-    Task<IBrokerConnection> ConnectAsync(
+    internal Task<IBrokerConnection> ConnectAsync(
         string host, int port, string? clientId, TimeSpan timeout, CancellationToken cancellation);
 }
 
@@ -26,7 +26,7 @@ public interface ITransport : IAsyncDisposable
 /// only with <see cref="ITransport.RespondsInOrder"/>; without it, a caller that depends on an earlier request must
 /// wait for its response. Thread-safe.
 /// </remarks>
-public interface IBrokerConnection : IAsyncDisposable
+internal interface IBrokerConnection : IAsyncDisposable
 {
     /// <summary>Whether another connection is needed for further requests.</summary>
     bool IsClosed { get; }

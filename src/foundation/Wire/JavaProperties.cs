@@ -5,7 +5,7 @@ using System.Text.RegularExpressions;
 namespace Milena.Wire;
 
 /// <summary>The format of Java's properties files, in which Kafka's own configuration is written.</summary>
-public static partial class JavaProperties
+internal static partial class JavaProperties
 {
     private static readonly char[] Blanks = [' ', '\t', '\f'];
 

@@ -11,7 +11,7 @@ namespace Milena.Wire;
 /// <remarks>
 /// A provider works only if <c>config.providers</c> names it. No message of this class has a secret in it.
 /// </remarks>
-public sealed partial class SecretProviders
+internal sealed partial class SecretProviders
 {
     /// <summary>The setting that names the providers, and the beginning of the names of their own settings.</summary>
     public const string Setting = "config.providers";

@@ -21,8 +21,12 @@ public sealed class TcpTransport : ITransport
     /// <inheritdoc/>
     public bool RespondsInOrder => true;
 
-    /// <inheritdoc/>
-    public async Task<IBrokerConnection> ConnectAsync(
+    Task<IBrokerConnection> ITransport.ConnectAsync(
+        string host, int port, string? clientId, TimeSpan timeout, CancellationToken cancellation) =>
+        ConnectAsync(host, port, clientId, timeout, cancellation);
+
+    /// <inheritdoc cref="ITransport.ConnectAsync"/>
+    internal async Task<IBrokerConnection> ConnectAsync(
         string host, int port, string? clientId, TimeSpan timeout, CancellationToken cancellation) =>
         await WireConnection.ConnectAsync(host, port, clientId, timeout, cancellation, _security).ConfigureAwait(false);
 

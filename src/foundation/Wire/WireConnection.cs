@@ -13,7 +13,7 @@ namespace Milena.Wire;
 /// Any failure or timeout closes the connection for all requests: responses come in order, so no request can be
 /// abandoned alone.
 /// </remarks>
-public sealed class WireConnection : IBrokerConnection
+internal sealed class WireConnection : IBrokerConnection
 {
     private const int ReceiveBufferBytes = 64 * 1024;
 

@@ -14,7 +14,7 @@ public sealed class ReadOnlyTransport(ITransport inner) : ITransport
 {
     public bool RespondsInOrder => inner.RespondsInOrder;
 
-    public async Task<IBrokerConnection> ConnectAsync(
+    async Task<IBrokerConnection> ITransport.ConnectAsync(
         string host, int port, string? clientId, TimeSpan timeout, CancellationToken cancellation) =>
         new Connection(await inner.ConnectAsync(host, port, clientId, timeout, cancellation));
 

@@ -30,6 +30,9 @@ public sealed partial class PackagesTests : IDisposable
         Assert.Equal(
             ["Milena.Client", "Milena.Model", "Milena.Protocol", "Milena.Remoting", "Milena.Wire"],
             FilesIn(package, ".dll").Order(StringComparer.Ordinal));
+        Assert.Equal(
+            ["Milena.Client", "Milena.Model", "Milena.Remoting", "Milena.Wire"],
+            FilesIn(package, ".dll", "ref").Order(StringComparer.Ordinal));
     }
 
     /// <remarks>
@@ -58,12 +61,13 @@ public sealed partial class PackagesTests : IDisposable
         Assert.Matches(@"^\.\d+\.\d+\.\d+\.\d+\.nupkg$",
             Assert.Single(files.Values.Select(file => VersionInName().Match(Path.GetFileName(file)).Value).Distinct()));
         Assert.Equal(["Milena.Testing"], FilesIn(files["Milena.Testing"], ".dll", "ref"));
+        Assert.Equal(["_"], FilesIn(files["Milena.Platform"], "", "ref"));
         var libraries = files.Where(file => file.Key != "milena").ToList();
         var assemblies = libraries.SelectMany(file => FilesIn(file.Value, ".dll")).ToList();
         Assert.Equal(assemblies.Distinct(), assemblies);
         Assert.Superset(
             new HashSet<string> { "Milena.Client", "Milena.Model", "Milena.Wire", "Milena.Testing" },
-            libraries.SelectMany(file => FilesIn(file.Value, ".xml")).ToHashSet());
+            libraries.SelectMany(file => FilesIn(file.Value, ".xml", "ref")).ToHashSet());
         Assert.All(
             libraries,
             library => Assert.DoesNotContain(

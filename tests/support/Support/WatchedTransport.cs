@@ -19,7 +19,7 @@ public sealed class WatchedTransport : ITransport
 
     public bool RespondsInOrder => _transport.RespondsInOrder;
 
-    public async Task<IBrokerConnection> ConnectAsync(
+    async Task<IBrokerConnection> ITransport.ConnectAsync(
         string host, int port, string? clientId, TimeSpan timeout, CancellationToken cancellation) =>
         new Connection(this, await _transport.ConnectAsync(host, port, clientId, timeout, cancellation));
 

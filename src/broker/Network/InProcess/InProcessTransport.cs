@@ -29,7 +29,7 @@ public sealed class InProcessTransport(Func<string, int, InProcessListener?> fin
     /// <summary>Why the client must not connect to other nodes over TCP; null if it may.</summary>
     public string? LocalOnlyReason { get; init; }
 
-    public async Task<IBrokerConnection> ConnectAsync(
+    async Task<IBrokerConnection> ITransport.ConnectAsync(
         string host, int port, string? clientId, TimeSpan timeout, CancellationToken cancellation)
     {
         if (find(host, port) is { } node)

@@ -1,4 +1,3 @@
-using System.ComponentModel;
 using System.Runtime.CompilerServices;
 
 namespace Milena.Model;
@@ -10,8 +9,7 @@ namespace Milena.Model;
 /// A class states its invariants in one method, and calls it as <c>if (Invariant.Enabled) CheckInvariants();</c>.
 /// The JIT compiler treats <see cref="Enabled"/> as a constant, so that call costs nothing in production.
 /// </remarks>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public static class Invariant
+internal static class Invariant
 {
     /// <summary>
     /// The environment variable that enables the checks in nodes started by tests. It avoids the prefix <c>MILENA_</c>,

@@ -5,10 +5,10 @@ using Milena.Protocol;
 namespace Milena.Wire;
 
 /// <summary>Sends a request while nothing else uses the connection, and returns its response.</summary>
-public delegate Task<IResponseMessage> SoleRequest(ApiKey key, IRequestMessage request);
+internal delegate Task<IResponseMessage> SoleRequest(ApiKey key, IRequestMessage request);
 
 /// <summary>The client's side of a login.</summary>
-public static class SaslClient
+internal static class SaslClient
 {
     internal const string Bearer = "OAUTHBEARER";
 

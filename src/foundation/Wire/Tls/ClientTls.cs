@@ -5,7 +5,7 @@ using System.Security.Cryptography.X509Certificates;
 namespace Milena.Wire;
 
 /// <summary>The client's side of TLS.</summary>
-public static class ClientTls
+internal static class ClientTls
 {
     /// <summary>Starts TLS on a connection on which nothing was sent yet.</summary>
     /// <param name="plain">Disposed with the returned stream, or when this fails.</param>

@@ -4,7 +4,7 @@ using System.Security.Cryptography.X509Certificates;
 namespace Milena.Wire;
 
 /// <summary>Validates the peer's certificate, and explains in words what is wrong with it.</summary>
-public static class PeerCertificate
+internal static class PeerCertificate
 {
     /// <summary>Tolerated as in Java: a chain may end at any trusted certificate, even an intermediate one.</summary>
     private const X509ChainStatusFlags IncompleteChainFlags = X509ChainStatusFlags.PartialChain

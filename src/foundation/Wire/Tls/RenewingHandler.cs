@@ -2,7 +2,7 @@ namespace Milena.Wire;
 
 /// <summary>Sends HTTP requests with the certificates that the stores have at that time.</summary>
 /// <param name="createHandler">Creates a handler for given certificates. It is called again when they change.</param>
-public sealed class RenewingHandler(
+internal sealed class RenewingHandler(
     CertificateStores stores, Func<LoadedCertificates, HttpMessageHandler> createHandler) : HttpMessageHandler
 {
     private readonly Lock _gate = new();

@@ -158,7 +158,7 @@ public sealed class InProcessConnectionTests : IAsyncLifetime
     }
 
     private Task<IBrokerConnection> ConnectAsync() =>
-        new InProcessTransport(_listener).ConnectAsync("localhost", 9092, "test", Wait.Timeout, default);
+        ((ITransport)new InProcessTransport(_listener)).ConnectAsync("localhost", 9092, "test", Wait.Timeout, default);
 
     private Task<Answer<T>> RequestAsync<T>(ApiKey key, IRequestMessage request)
         where T : IResponseMessage => _connection.AskAsync<T>(key, request, Wait.Timeout, default);

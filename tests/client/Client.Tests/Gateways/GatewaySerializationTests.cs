@@ -14,7 +14,7 @@ public sealed class GatewaySerializationTests : IDisposable
 
     public GatewaySerializationTests() => _serializer = new SessionSerializer((ExtendedActorSystem)_system);
 
-    public static TheoryData<ISessionMessage, string, string> Messages() => new()
+    public static TheoryData<object, string, string> Messages() => new()
     {
         { new OpenSession(1, 2, 0x20000), "o", "0001000200020000" },
         { new SessionOpened(2, 0x20000), "w", "000200020000" },
@@ -25,7 +25,7 @@ public sealed class GatewaySerializationTests : IDisposable
 
     [Theory]
     [MemberData(nameof(Messages))]
-    public void Each_message_has_its_manifest_and_its_bytes(ISessionMessage message, string manifest, string bytes)
+    public void Each_message_has_its_manifest_and_its_bytes(object message, string manifest, string bytes)
     {
         Assert.Equal(
             (manifest, bytes), (_serializer.Manifest(message), Convert.ToHexString(_serializer.ToBinary(message))));
@@ -36,7 +36,7 @@ public sealed class GatewaySerializationTests : IDisposable
 
     [Theory]
     [MemberData(nameof(Messages))]
-    public void Trailing_bytes_from_a_later_version_are_ignored(ISessionMessage message, string manifest, string bytes)
+    public void Trailing_bytes_from_a_later_version_are_ignored(object message, string manifest, string bytes)
     {
         if (message is not Piece)
         {

@@ -4,6 +4,7 @@ using Milena.Network;
 using Milena.Platform;
 using Milena.Protocol;
 using Milena.Support;
+using Milena.Wire;
 
 namespace Milena.Foundation.Tests.Platform;
 
@@ -85,8 +86,8 @@ public sealed class ServiceThreadsTests
         var broker = new RecordingDispatcher();
         using var listener = new InProcessListener("TEST", "localhost", 9092, broker, Task.Run, NullLogger.Instance);
         listener.Open();
-        await using var connection =
-            await new InProcessTransport(listener).ConnectAsync("localhost", 9092, "test", Wait.Timeout, default);
+        await using ITransport transport = new InProcessTransport(listener);
+        await using var connection = await transport.ConnectAsync("localhost", 9092, "test", Wait.Timeout, default);
         var numbers = Enumerable.Range(0, 100).ToList();
 
         await ServiceThreads.Run(() => Task.WhenAll(

@@ -80,12 +80,7 @@ public sealed partial class ProjectTests
     public void A_namespace_matches_its_folder_or_a_parent_folder_within_the_project(string name)
     {
         var project = SourceProject.Named(name);
-        // A released type keeps its namespace when it moves.
-        var forwardedTypes = File.ReadAllText(Checkout.InProject("Model", "ForwardedTypes.cs"));
-        bool IsForwarded(string file) =>
-            forwardedTypes.Contains($"typeof({Path.GetFileNameWithoutExtension(file)})", StringComparison.Ordinal);
-
-        Assert.All(project.Sources.Where(file => !IsForwarded(file)), file =>
+        Assert.All(project.Sources, file =>
         {
             var folder = Path.GetRelativePath(project.Folder, Path.GetDirectoryName(file)!);
             var folderNamespace = folder == "."

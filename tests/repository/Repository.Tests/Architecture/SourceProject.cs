@@ -18,6 +18,10 @@ public sealed record SourceProject(string Name, IReadOnlyList<string> MayDependO
     public static IReadOnlyList<SourceProject> All { get; } = ReadTable(
         File.ReadAllLines(Checkout.PathOf("src", "README.md")));
 
+    /// <summary>The projects that packages contain, but that their users do not compile against.</summary>
+    public static IReadOnlyList<string> RunTimeOnly { get; } = XDocument.Load(Checkout.PathOf("src", "Package.targets"))
+        .Descendants("RunTimeOnlyProjects").Single().Value.Split(';');
+
     public string Folder => Checkout.InProject(Name);
 
     /// <summary>The top-level folder under <c>src</c> that contains the project.</summary>

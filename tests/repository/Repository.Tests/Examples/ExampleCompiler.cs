@@ -4,6 +4,7 @@ using System.Text.Json.Nodes;
 using Microsoft.CodeAnalysis;
 using Microsoft.CodeAnalysis.CSharp;
 using Microsoft.CodeAnalysis.CSharp.Syntax;
+using Milena.Repository.Tests.Architecture;
 using Milena.Support;
 
 namespace Milena.Repository.Tests.Examples;
@@ -70,6 +71,7 @@ internal static class ExampleCompiler
             select Path.Combine(cache, library.Key.ToLowerInvariant(), file.Key);
         var built = Directory.GetFiles(Checkout.InProject(project, "bin", Checkout.Configuration, "net11.0"), "*.dll");
         return built.Where(file => Path.GetFileName(file).StartsWith("Milena.", StringComparison.OrdinalIgnoreCase))
+            .ExceptBy(SourceProject.RunTimeOnly.Select(name => $"Milena.{name}.dll"), Path.GetFileName)
             .Concat(packages);
     }
 

@@ -40,14 +40,7 @@ internal static class ApiReader
     {
         var assembly = (IAssemblySymbol)compilation.GetAssemblyOrModuleSymbol(reference)!;
         var facts = new List<ApiFact>();
-        var types = FindVisibleTypes(assembly.GlobalNamespace);
-        foreach (var forwarded in assembly.GetForwardedTypes().Where(IsVisible))
-        {
-            types.Add(forwarded);
-            types.AddRange(FindVisibleTypes(forwarded));
-        }
-
-        foreach (var type in types)
+        foreach (var type in FindVisibleTypes(assembly.GlobalNamespace))
         {
             var name = type.ToDisplayString(NameFormat);
             var members = type.GetMembers().Concat(FindAbstractMethods(type)).Where(IsListedMember).ToList();

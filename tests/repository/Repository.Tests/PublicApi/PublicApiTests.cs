@@ -51,6 +51,18 @@ public sealed class PublicApiTests
         AssertUpgradeSteps(breaks);
     }
 
+    [Fact]
+    public void No_public_signature_needs_an_assembly_that_users_do_not_compile_against()
+    {
+        var hidden = SourceProject.RunTimeOnly.Select(name => $"Milena.{name}.").ToList();
+
+        var leaks = ReadBuiltAssemblies().Values.SelectMany(facts => facts)
+            .Where(fact => hidden.Exists(prefix => fact.Text.Contains(prefix, StringComparison.Ordinal)))
+            .ToList();
+
+        Assert.True(leaks.Count == 0, ApiFact.FormatListing(leaks));
+    }
+
     private static List<ApiBreak> FindBreaks(Dictionary<string, List<ApiFact>> current) =>
     [
         .. Directory.GetFiles(ReleasedFolder, "*.txt")
@@ -137,7 +149,9 @@ public sealed class PublicApiTests
 
     private static Dictionary<string, List<ApiFact>> ReadBuiltAssemblies()
     {
-        var references = SourceProject.All.SelectMany(FindProjectsThatUsersSee).Distinct().Select(SourceProject.Named)
+        var references = SourceProject.All.SelectMany(FindProjectsThatUsersSee)
+            .Except(SourceProject.RunTimeOnly)
+            .Select(SourceProject.Named)
             .ToDictionary(
                 project => project.Namespace, project => MetadataReference.CreateFromFile(FindAssembly(project)));
         var compilation = CSharpCompilation.Create(

@@ -10,7 +10,7 @@ public sealed class InterceptingTransport(Action<IResponseMessage> intercept) : 
 
     public bool RespondsInOrder => _transport.RespondsInOrder;
 
-    public async Task<IBrokerConnection> ConnectAsync(
+    async Task<IBrokerConnection> ITransport.ConnectAsync(
         string host, int port, string? clientId, TimeSpan timeout, CancellationToken cancellation) =>
         new Connection(await _transport.ConnectAsync(host, port, clientId, timeout, cancellation), intercept);
 
