@@ -34,10 +34,9 @@ internal sealed class ForkCheck(MetadataStore metadata)
     /// <summary>Readers notice a fork by the new leader epoch that it starts here, so that must have begun.</summary>
     private bool IsForkInEffect(MirroredPartition partition, TopicFork fork)
     {
-        var image = metadata.Current;
-        var (topic, index) = partition.Replica.TopicPartition;
-        var setting = image.ConfigOf(new(ConfigResourceType.Topic, topic)).GetValueOrDefault(TopicForks.Setting);
-        return TopicForks.Parse(setting).All.Any(local => local.Id == fork.Id)
-            && image.FindTopic(topic)?.Partitions.ElementAtOrDefault(index)?.LeaderEpoch == partition.LeaderEpoch;
+        var (name, index) = partition.Replica.TopicPartition;
+        return metadata.Current.FindTopic(name) is { } topic
+            && topic.History.Forks.All.Any(local => local.Id == fork.Id)
+            && topic.Find(index)?.LeaderEpoch == partition.LeaderEpoch;
     }
 }

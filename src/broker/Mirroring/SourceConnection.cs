@@ -156,12 +156,10 @@ internal sealed class SourceConnection(MirrorSource source, ClusterLink cluster,
             return [];
         }
 
-        var request = LogHistoryAdministration.CreateSettingRequest(topics, TopicForks.Setting);
-        using var response = await SendRequestAsync<DescribeConfigsResponse>(
-            ApiKey.DescribeConfigs, request, cancellation).ConfigureAwait(false);
-        return response.Message.Results.ToDictionary(
-            result => result.ResourceName,
-            result => TopicForks.Parse(result.Configs.Find(config => config.Name == TopicForks.Setting)?.Value));
+        var histories = await LogHistoryAdministration
+            .ReadAsync(wire, [.. topics], cluster.Options.RequestTimeout, cancellation)
+            .ConfigureAwait(false);
+        return histories.ToDictionary(topic => topic.Name, topic => topic.History.Forks);
     }
 
     /// <summary>The next request opens a new connection.</summary>

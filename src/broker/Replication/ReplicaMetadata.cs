@@ -61,9 +61,9 @@ public sealed class ReplicaMetadata(int brokerId, MetadataStore store, ConfigRes
         return MirrorRole.AdjustLogSettings(settings, image.Mirrors, topic.Id, partition.Partition);
     }
 
-    /// <inheritdoc cref="MirrorRecords.FindTruncation"/>
+    /// <summary>The last truncation that a mirror of this cluster has ordered for a partition.</summary>
     internal PartitionTruncation? FindTruncation(ReplicaId id) =>
-        MirrorRecords.FindTruncation(store.Current, id.TopicId, id.Partition);
+        store.Current.Mirrors.FindTruncation(id.TopicId, id.Partition)?.Truncation;
 
     /// <summary>Adds to a log's end the records that a failback has ordered to remove.</summary>
     internal LogTail DescribeTail(ReplicaId id, EpochEnd end)
@@ -79,7 +79,7 @@ public sealed class ReplicaMetadata(int brokerId, MetadataStore store, ConfigRes
     }
 
     internal bool IsOrderedToTruncate(ReplicaId id) =>
-        MirrorRecords.IsTruncatingLeader(store.Current, id.TopicId, id.Partition, id.BrokerId);
+        store.Current.Mirrors.FindTruncation(id.TopicId, id.Partition)?.LeaderId == id.BrokerId;
 
     public bool AllowsUncleanElection(string topic) =>
         bool.Parse(configs.TopicValue(store.Current, topic, "unclean.leader.election.enable")!);

@@ -9,7 +9,7 @@ namespace Milena.Model;
 /// <param name="Forks">The forks of that log.</param>
 internal sealed record LogHistory(Guid TopicId, Guid LogId, TopicForks Forks)
 {
-    /// <summary>The topic setting that mirrors and restores give to a copy with the original's offsets.</summary>
+    /// <summary>The topic setting that shows and sets the log of a copy with the original's offsets.</summary>
     public const string IdSetting = "milena.log.id";
 
     /// <summary>The topic setting that a restore sets to true if its backup lacks records between others.</summary>
@@ -84,7 +84,7 @@ internal sealed record LogHistory(Guid TopicId, Guid LogId, TopicForks Forks)
 
         if (!Forks.All.IsEmpty)
         {
-            settings[TopicForks.Setting] = Forks.ToString();
+            settings[TopicForks.Setting] = Forks.ToSetting();
         }
 
         return settings;

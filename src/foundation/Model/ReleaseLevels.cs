@@ -11,16 +11,18 @@ internal static class ReleaseLevels
     /// <summary>Also the read-only broker setting that has the cluster's level.</summary>
     public const string Feature = "milena.version";
 
-    /// <summary>The read-only broker setting with each registered broker's level, such as <c>1=5,2=4</c>.</summary>
+    /// <summary>The read-only broker setting with each registered broker's level, such as <c>1=6,2=5</c>.</summary>
     public const string BrokersSetting = "milena.version.brokers";
 
-    /// <summary>Brokers of all releases may join.</summary>
-    public const short Any = 0;
+    /// <summary>The level of a cluster that has agreed on none, and of a broker that registers none.</summary>
+    public const short None = 0;
 
-    public const short Release02 = 2;
-    public const short Release03 = 3;
     public const short Release04 = 4;
+
+    /// <summary>The lowest level of a broker that may register.</summary>
     public const short Release05 = 5;
+
+    /// <summary>From this level on, the metadata log has Milena's own record types.</summary>
     public const short Release06 = 6;
 
     /// <summary>Formats the value of <see cref="BrokersSetting"/>.</summary>

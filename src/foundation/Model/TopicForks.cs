@@ -20,18 +20,19 @@ internal sealed record TopicFork(long Id, ImmutableArray<long> StartOffsets)
 }
 
 /// <summary>
-/// The forks of a topic. They are stored as one of its settings: <c>ID:OFFSET,OFFSET;ID:OFFSET,OFFSET</c>, the oldest
+/// The forks of a topic. Users and backups see them as text: <c>ID:OFFSET,OFFSET;ID:OFFSET,OFFSET</c>, the oldest
 /// first.
 /// </summary>
 internal sealed class TopicForks
 {
+    /// <summary>The topic setting that shows and replaces the forks.</summary>
     public const string Setting = "milena.forks";
 
     public const long MinId = 1_000_000_000;
     public const long MaxId = 9_000_000_000;
 
     /// <summary>A setting's value has at most 32,767 bytes.</summary>
-    public const int MaxLength = 32_000;
+    private const int MaxSettingLength = 32_000;
 
     private const int MaxForks = 100;
     private const long InvalidNumber = -1;
@@ -69,50 +70,62 @@ internal sealed class TopicForks
             }
 
             var offsetTexts = offsets.Length == 0 ? [] : offsets.Split(',');
-            var fork = new TopicFork(ParseNumber(id), [.. offsetTexts.Select(ParseNumber)]);
-            var isInOrder = parsedForks.Count == 0 || fork.Id > parsedForks[^1].Id;
-            if (fork.Id is < MinId or > MaxId || !isInOrder || fork.StartOffsets.Contains(InvalidNumber))
-            {
-                return false;
-            }
-
-            parsedForks.Add(fork);
+            parsedForks.Add(new TopicFork(ParseNumber(id), [.. offsetTexts.Select(ParseNumber)]));
         }
 
-        if (text.Length > MaxLength)
-        {
-            return false;
-        }
-
-        forks = new TopicForks([.. parsedForks]);
-        return true;
+        forks = AreValid(parsedForks) ? Of(parsedForks) : null;
+        return forks is not null;
     }
+
+    /// <param name="forks">They must be valid; see <see cref="AreValid"/>.</param>
+    public static TopicForks Of(IEnumerable<TopicFork> forks) => new([.. forks]);
+
+    /// <summary>Whether the ids rise and lie in their range, and no offset is negative.</summary>
+    public static bool AreValid(IReadOnlyList<TopicFork> forks) =>
+        forks.All(fork => fork.Id is >= MinId and <= MaxId && fork.StartOffsets.All(offset => offset >= 0))
+        && forks.Zip(forks.Skip(1)).All(pair => pair.First.Id < pair.Second.Id);
 
     /// <summary>Appends a fork. It gets the highest id even if this cluster's clock is behind.</summary>
     public TopicForks Add(DateTimeOffset time, IEnumerable<long> startOffsets)
     {
         var nextFreeId = All.IsEmpty ? 0 : All[^1].Id + 1;
         var id = Math.Clamp(Math.Max(time.ToUnixTimeSeconds(), nextFreeId), MinId, MaxId);
-        return TrimToMaxLength([.. All.Where(fork => fork.Id < id), new TopicFork(id, [.. startOffsets])]);
+        return Of(All.Where(fork => fork.Id < id).Append(new TopicFork(id, [.. startOffsets])).TakeLast(MaxForks));
     }
 
     /// <summary>These forks, and those of another cluster's copy of the topic.</summary>
-    public TopicForks Union(TopicForks other) =>
-        TrimToMaxLength([.. All.UnionBy(other.All, fork => fork.Id).OrderBy(fork => fork.Id)]);
+    /// <remarks>
+    /// A fork that has passed through the setting may lack offsets, so the one with more of them wins.
+    /// </remarks>
+    public TopicForks Union(TopicForks other) => Of(
+        All.Concat(other.All)
+            .GroupBy(fork => fork.Id, (_, copies) => copies.MaxBy(fork => fork.StartOffsets.Length)!)
+            .OrderBy(fork => fork.Id)
+            .TakeLast(MaxForks));
 
+    /// <summary>Whether <see cref="Union"/> would add nothing.</summary>
+    public bool Includes(TopicForks other) => Union(other).All.SequenceEqual(All.TakeLast(MaxForks));
+
+    /// <summary>The whole text, which may be too long for the setting.</summary>
     public override string ToString() =>
         string.Join(
             ';',
             All.Select(fork => $"{FormatNumber(fork.Id)}:{string.Join(',', fork.StartOffsets.Select(FormatNumber))}"));
 
     /// <summary>
-    /// Drops start offsets, those of the oldest forks first, until the text fits <see cref="MaxLength"/>. A dropped
-    /// offset reads as 0, so a sink may process records again but never skips any.
+    /// The value of <see cref="Setting"/>. It drops start offsets, those of the oldest forks first, until the text
+    /// fits. A dropped offset reads as 0, so a reader of the setting may process records again but never skips any.
     /// </summary>
-    private static TopicForks TrimToMaxLength(List<TopicFork> forks)
+    public string ToSetting()
     {
-        var newestForks = forks.TakeLast(MaxForks).ToArray();
-        var capacity = MaxLength - (newestForks.Length * IdLength);
+        var text = ToString();
+        if (text.Length <= MaxSettingLength)
+        {
+            return text;
+        }
+
+        var newestForks = All.TakeLast(MaxForks).ToArray();
+        var capacity = MaxSettingLength - (newestForks.Length * IdLength);
         for (var index = newestForks.Length - 1; index >= 0; index--)
         {
             var offsets = new List<long>();
@@ -128,7 +141,7 @@ internal sealed class TopicForks
             newestForks[index] = newestForks[index] with { StartOffsets = [.. offsets] };
         }
 
-        return new TopicForks([.. newestForks]);
+        return Of(newestForks).ToString();
     }
 
     private static long ParseNumber(string text) =>

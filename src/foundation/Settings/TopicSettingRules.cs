@@ -72,7 +72,7 @@ public static class TopicSettingRules
         if (name == TopicForks.Setting && !TopicForks.TryParse(value!, out _))
         {
             return $"{name} lists forced cutovers as SECONDS:OFFSET,OFFSET;SECONDS:OFFSET,OFFSET. Each has its time since 1970, later than the one "
-                + $"before, and an offset for each partition. The list may have {TopicForks.MaxLength} characters.";
+                + "before, and an offset for each partition.";
         }
 
         if (name == LogHistory.IdSetting && value!.Length > 0 && !Uuid.TryParse(value, out _))

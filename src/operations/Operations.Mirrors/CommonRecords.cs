@@ -1,4 +1,3 @@
-using System.Globalization;
 using Milena.Client;
 using Milena.Wire;
 
@@ -11,12 +10,6 @@ namespace Milena.Operations.Mirrors;
 public static class CommonRecords
 {
     /// <summary>
-    /// The metadata key set when a topic passes the failback checks. Its value is the cutover time, so the entry does
-    /// not apply to a later cutover.
-    /// </summary>
-    private const string FailbackOpenMark = "back.open";
-
-    /// <summary>
     /// By partition, the offset from which the source's records may differ from ours; null while the topic follows.
     /// </summary>
     /// <remarks>Records replayed by failback count as common up to the last stored checkpoint.</remarks>
@@ -27,7 +20,7 @@ public static class CommonRecords
             return null;
         }
 
-        var checkpoints = topic.HasFlowedBack() ? Back.FailbackCheckpoints.Read(topic) : [];
+        var checkpoints = topic.HasFlowedBack() ? topic.Progress.FailbackCheckpoints : [];
         return GetMaxOffsets(topic.SwitchOffsets, checkpoints);
     }
 
@@ -60,14 +53,14 @@ public static class CommonRecords
     /// <summary>Whether the topic has passed the failback checks at any time since the last cutover.</summary>
     internal static bool HasFlowedBack(this MirrorTopic topic) =>
         topic.State >= MirrorState.Switched
-        && topic.Marks.GetValueOrDefault(FailbackOpenMark) == FormatCutoverTime(topic);
+        && topic.Progress.FailbackSwitchedAtMs == topic.SwitchedAt.ToUnixTimeMilliseconds();
 
     /// <summary>Whether failback is requested and the topic has passed the failback checks.</summary>
     internal static bool IsFailingBack(this MirrorTopic topic) =>
         topic.State != MirrorState.Switched && topic.HasFlowedBack();
 
     /// <summary>Notes that the source has no records of its own since the cutover.</summary>
-    internal static Task MarkFailbackStartedAsync(
+    internal static Task StoreFailbackStartAsync(
         this MirrorContext context, MirrorTopic topic, CancellationToken cancellation)
     {
         if (topic.IsFailingBack())
@@ -75,8 +68,9 @@ public static class CommonRecords
             return Task.CompletedTask;
         }
 
-        return context.MarkAsync(
-            topic, new Dictionary<string, string?> { [FailbackOpenMark] = FormatCutoverTime(topic) }, cancellation);
+        var switchedAtMs = topic.SwitchedAt.ToUnixTimeMilliseconds();
+        return context.UpdateProgressAsync(
+            [topic], progress => progress.FailbackSwitchedAtMs = switchedAtMs, cancellation);
     }
 
     private static List<long> GetMaxOffsets(IReadOnlyList<long> first, IReadOnlyList<long> second) =>
@@ -84,7 +78,4 @@ public static class CommonRecords
         .. Enumerable.Range(0, Math.Max(first.Count, second.Count))
             .Select(index => Math.Max(first.ElementAtOrDefault(index), second.ElementAtOrDefault(index))),
     ];
-
-    private static string FormatCutoverTime(MirrorTopic topic) =>
-        topic.SwitchedAt.ToUnixTimeMilliseconds().ToString(CultureInfo.InvariantCulture);
 }

@@ -17,7 +17,7 @@ internal static class HiddenSettingCopy
         var local = await context.Own.Admin.DescribeConfigsAsync(source.Succeeded, names, cancellation: cancellation);
         var ledger = new Ledger<(ConfigResource Topic, string Name)>(
             context,
-            "hidden",
+            CopyKind.HiddenTopicSetting,
             key => [ids[key.Topic].ToString(), key.Name],
             CollectValues(source, local.Succeeded),
             CollectValues(local, local.Succeeded),

@@ -1,4 +1,6 @@
+using System.Collections.Immutable;
 using Milena.Client;
+using Milena.Model;
 using Milena.Protocol;
 using Milena.Wire;
 
@@ -30,5 +32,14 @@ public sealed record StoredMirror(
     string SourceClusterId,
     bool IsPaused,
     IReadOnlyList<MirrorTopic> Topics,
-    IReadOnlySet<string> Deleted,
-    IReadOnlyDictionary<string, string> Marks);
+    IReadOnlySet<string> Deleted)
+{
+    /// <summary>The user who last started or changed the mirror; null if none is stored.</summary>
+    public string? Owner { get; init; }
+
+    /// <summary>The connectors that the mirror has created, by name.</summary>
+    internal ImmutableDictionary<string, CopiedConnectorState> Connectors { get; init; } = [];
+
+    /// <summary>The ACLs, quotas, users and settings that the mirror has copied.</summary>
+    internal ImmutableDictionary<CopyKey, CopiedValue> Copies { get; init; } = [];
+}

@@ -1,6 +1,8 @@
 using System.Security.Cryptography;
 using System.Text;
 using Milena.Client;
+using Milena.Model;
+using Milena.Protocol;
 using Milena.Wire;
 
 namespace Milena.Operations.Mirrors;
@@ -14,60 +16,54 @@ internal readonly record struct LedgerChange<TKey>(TKey Key, string? Value);
 /// the source until it is changed or removed locally. Locally created values are never modified.
 /// </summary>
 /// <remarks>
-/// A digest of each copied value is stored in a mark, a key-value entry in the mirror's metadata. Before a change, the
-/// mark is set to <c>new/former</c>; afterwards, to <c>new</c>. If the supervisor crashes in between, both digests
-/// match, so the state is not mistaken for a local edit or deletion.
-/// <para>
-/// After the last cutover, the source may be dismantled, so what it deletes stays here. Its mark is then
-/// <c>kept/digest</c> until the source has the key again. The exception is a value that first arrived after that
-/// cutover, such as a temporary grant: its mark is <c>late/digest</c>, or <c>new/late/former</c> during a change.
-/// Neither word matches a value in any release.
-/// </para>
+/// The mirror's metadata has a <see cref="CopiedValue"/> for each key. During a change it holds the digests of the
+/// former and the new value. If the supervisor crashes in between, either matches, so the state is not mistaken for a
+/// local edit or deletion. After the last cutover, the source may be dismantled, so what it deletes stays here: see
+/// <see cref="CopyRetention"/>.
 /// </remarks>
 internal sealed class Ledger<TKey>
     where TKey : notnull
 {
-    private const int MaxMarksPerWrite = 1000;
+    private const int MaxCopiesPerWrite = 500;
     private const int DigestBytes = 12;
     private const string Absent = "";
-    private const string Kept = "kept";
-    private const string Late = "late";
+
+    private static readonly CopiedValue NeverCopied = new(Absent, PendingDigest: null, CopyRetention.Default);
 
     private readonly MirrorContext _context;
-    private readonly Func<TKey, string> _getMarkName;
-    private readonly Dictionary<string, string> _marks;
-    private readonly Dictionary<string, string?> _markUpdates = [];
-    private readonly HashSet<string> _lateMarkNames = [];
+    private readonly Func<TKey, CopyKey> _getCopyKey;
+    private readonly Dictionary<CopyKey, CopiedValue> _copies;
+    private readonly Dictionary<CopyKey, CopiedValue?> _updates = [];
+    private readonly HashSet<CopyKey> _lateKeys = [];
     private readonly bool _isCutOver;
 
-    /// <param name="kind">The prefix of this ledger's mark names.</param>
     /// <param name="partsOf">Returns the strings that together identify a key.</param>
     /// <param name="here">The values in the local cluster.</param>
-    /// <param name="isComplete">False if some values could not be read. Marks of unseen keys are then kept.</param>
+    /// <param name="isComplete">False if some values could not be read. Unseen keys are then not forgotten.</param>
     public Ledger(
-        MirrorContext context, string kind, Func<TKey, string?[]> partsOf, IReadOnlyDictionary<TKey, string> source,
+        MirrorContext context, CopyKind kind, Func<TKey, string?[]> partsOf, IReadOnlyDictionary<TKey, string> source,
         IReadOnlyDictionary<TKey, string> here, bool isComplete = true)
     {
         _context = context;
         _isCutOver = context.Topics.Count > 0 && context.Topics.All(topic => topic.State == MirrorState.Switched);
-        _getMarkName = key =>
+        _getCopyKey = key =>
         {
             var identity = string.Concat(partsOf(key).Select(part => $"{part?.Length}:{part}"));
-            return $"{kind}.{ComputeDigest(identity)}";
+            return new CopyKey(kind, ComputeDigest(identity));
         };
-        _marks = context.Marks.Where(mark => mark.Key.StartsWith($"{kind}.", StringComparison.Ordinal)).ToDictionary();
-        var unseen = _marks.Keys.ToHashSet();
+        _copies = context.Stored.Copies.Where(copy => copy.Key.Kind == kind).ToDictionary();
+        var unseen = _copies.Keys.ToHashSet();
         foreach (var key in source.Keys.Union(here.Keys))
         {
-            unseen.Remove(_getMarkName(key));
+            unseen.Remove(_getCopyKey(key));
             CompareValue(key, source.GetValueOrDefault(key), here.GetValueOrDefault(key));
         }
 
         if (isComplete)
         {
-            foreach (var name in unseen)
+            foreach (var key in unseen)
             {
-                _markUpdates[name] = null;
+                _updates[key] = null;
             }
         }
     }
@@ -84,28 +80,28 @@ internal sealed class Ledger<TKey>
     public List<TKey> Leftovers { get; } = [];
 
     /// <summary>
-    /// Applies a subset of <see cref="Changes"/>. Call it even with no changes, because it also updates stale marks.
+    /// Applies a subset of <see cref="Changes"/>. Call it even with no changes, because it also updates stale digests.
     /// </summary>
     /// <returns>The changes that the local cluster rejected.</returns>
     public async Task<List<(TKey Key, ClientException Error)>> ApplyAsync(
         IReadOnlyList<LedgerChange<TKey>> changes, Func<LedgerChange<TKey>, Task> apply, CancellationToken cancellation)
     {
-        await StoreMarksAsync(_markUpdates, cancellation).ConfigureAwait(false);
-        _markUpdates.Clear();
+        await StoreCopiesAsync(_updates, cancellation).ConfigureAwait(false);
+        _updates.Clear();
         var rejected = new List<(TKey, ClientException)>();
-        foreach (var chunk in changes.Chunk(MaxMarksPerWrite))
+        foreach (var chunk in changes.Chunk(MaxCopiesPerWrite))
         {
-            await StoreMarksAsync(
-                chunk.ToDictionary(change => _getMarkName(change.Key), FormatPendingMark),
+            await StoreCopiesAsync(
+                chunk.ToDictionary(change => _getCopyKey(change.Key), DescribePendingChange),
                 cancellation).ConfigureAwait(false);
-            var done = new Dictionary<string, string?>();
+            var done = new Dictionary<CopyKey, CopiedValue?>();
             foreach (var change in chunk)
             {
                 try
                 {
                     await apply(change).ConfigureAwait(false);
-                    var name = _getMarkName(change.Key);
-                    done[name] = change.Value is null ? null : FormatMark(name, ComputeDigest(change.Value));
+                    var key = _getCopyKey(change.Key);
+                    done[key] = change.Value is null ? null : DescribeCopy(key, ComputeDigest(change.Value));
                 }
                 catch (ClientException e)
                 {
@@ -113,16 +109,16 @@ internal sealed class Ledger<TKey>
                 }
             }
 
-            await StoreMarksAsync(done, cancellation).ConfigureAwait(false);
+            await StoreCopiesAsync(done, cancellation).ConfigureAwait(false);
         }
 
         return rejected;
 
-        string? FormatPendingMark(LedgerChange<TKey> change)
+        CopiedValue? DescribePendingChange(LedgerChange<TKey> change)
         {
-            var name = _getMarkName(change.Key);
-            var formerDigest = _marks.GetValueOrDefault(name, Absent).Split('/')[^1];
-            return $"{ComputeDigest(change.Value)}/{FormatMark(name, formerDigest)}";
+            var key = _getCopyKey(change.Key);
+            var formerDigest = _copies.GetValueOrDefault(key, NeverCopied).Digest;
+            return DescribeCopy(key, formerDigest) with { PendingDigest = ComputeDigest(change.Value) };
         }
     }
 
@@ -137,24 +133,24 @@ internal sealed class Ledger<TKey>
         return Convert.ToHexStringLower(hash.AsSpan(0, DigestBytes));
     }
 
-    private string FormatMark(string name, string digest) =>
-        _lateMarkNames.Contains(name) ? $"{Late}/{digest}" : digest;
+    private CopiedValue DescribeCopy(CopyKey key, string digest) =>
+        new(digest, PendingDigest: null, _lateKeys.Contains(key) ? CopyRetention.Late : CopyRetention.Default);
 
     private void CompareValue(TKey key, string? source, string? local)
     {
-        var name = _getMarkName(key);
-        var markParts = _marks.GetValueOrDefault(name, Absent).Split('/');
-        var isNew = local is null && markParts is [Absent];
-        var isLate = _isCutOver && (isNew || markParts.Contains(Late));
+        var copyKey = _getCopyKey(key);
+        var copy = _copies.GetValueOrDefault(copyKey, NeverCopied);
+        var isNew = local is null && copy == NeverCopied;
+        var isLate = _isCutOver && (isNew || copy.Retention == CopyRetention.Late);
         if (isLate)
         {
-            _lateMarkNames.Add(name);
+            _lateKeys.Add(copyKey);
         }
 
-        RefreshMark(name, markParts, local);
+        RefreshCopy(copyKey, copy, local);
         var localDigest = ComputeDigest(local);
-        var isUnchangedCopy = markParts.Contains(localDigest);
-        var outlivesSource = markParts is [Kept, _] || (_isCutOver && !isLate);
+        var isUnchangedCopy = localDigest == copy.Digest || localDigest == copy.PendingDigest;
+        var outlivesSource = copy.Retention == CopyRetention.Kept || (_isCutOver && !isLate);
         var isKept = source is null && outlivesSource;
         if (isUnchangedCopy && !isKept)
         {
@@ -173,12 +169,12 @@ internal sealed class Ledger<TKey>
 
         if (source is null && isUnchangedCopy)
         {
-            _markUpdates[name] = $"{Kept}/{localDigest}";
+            _updates[copyKey] = new CopiedValue(localDigest, PendingDigest: null, CopyRetention.Kept);
             Leftovers.Add(key);
         }
         else if (source is null)
         {
-            _markUpdates[name] = null;
+            _updates[copyKey] = null;
         }
         else if (source != local)
         {
@@ -186,37 +182,46 @@ internal sealed class Ledger<TKey>
         }
     }
 
-    private void RefreshMark(string name, string[] markParts, string? local)
+    private void RefreshCopy(CopyKey key, CopiedValue copy, string? local)
     {
         var localDigest = ComputeDigest(local);
-        if (markParts.Length > 1 && markParts[0] == localDigest)
+        if (copy.PendingDigest == localDigest)
         {
             // An earlier change was applied but not confirmed.
-            _markUpdates[name] = local is null ? null : FormatMark(name, localDigest);
+            _updates[key] = local is null ? null : DescribeCopy(key, localDigest);
         }
-        else if (markParts is [Late or Kept, var copiedDigest])
+        else if (copy is { PendingDigest: null, Retention: not CopyRetention.Default })
         {
-            // A prefix ends with its reason: a failback ends the first, and the key's return to the source the second.
-            _markUpdates[name] = FormatMark(name, copiedDigest);
+            // A failback ends Late, and the key's return to the source ends Kept.
+            _updates[key] = DescribeCopy(key, copy.Digest);
         }
     }
 
-    private async Task StoreMarksAsync(Dictionary<string, string?> marks, CancellationToken cancellation)
+    /// <param name="copies">Null forgets a key.</param>
+    private async Task StoreCopiesAsync(Dictionary<CopyKey, CopiedValue?> copies, CancellationToken cancellation)
     {
-        foreach (var chunk in marks.Where(mark => mark.Value != _marks.GetValueOrDefault(mark.Key))
-            .ToList()
-            .Chunk(MaxMarksPerWrite))
+        var changed = copies.Where(copy => copy.Value != _copies.GetValueOrDefault(copy.Key)).ToList();
+        foreach (var chunk in changed.Chunk(MaxCopiesPerWrite))
         {
-            await _context.MarkAsync(chunk.ToDictionary(), cancellation).ConfigureAwait(false);
-            foreach (var (name, value) in chunk)
+            var entries = chunk.Select(copy => new AlterMirrorRequest.Copy
+            {
+                Kind = (sbyte)copy.Key.Kind,
+                Key = copy.Key.Digest,
+                Digest = copy.Value?.Digest,
+                PendingDigest = copy.Value?.PendingDigest,
+                Retention = (sbyte)(copy.Value?.Retention ?? CopyRetention.Default),
+            });
+            await _context.ChangeAsync(MirrorAction.SetCopies, new() { Copies = [.. entries] }, cancellation)
+                .ConfigureAwait(false);
+            foreach (var (key, value) in chunk)
             {
                 if (value is null)
                 {
-                    _marks.Remove(name);
+                    _copies.Remove(key);
                 }
                 else
                 {
-                    _marks[name] = value;
+                    _copies[key] = value;
                 }
             }
         }

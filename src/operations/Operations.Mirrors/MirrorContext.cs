@@ -1,5 +1,6 @@
 using Microsoft.Extensions.Logging;
 using Milena.Client;
+using Milena.Model;
 using Milena.Protocol;
 using Milena.Wire;
 
@@ -8,6 +9,8 @@ namespace Milena.Operations.Mirrors;
 /// <summary>A mirror at one moment, with clients of both clusters.</summary>
 public sealed class MirrorContext
 {
+    private const int TopicsPerRequest = 50;
+
     private readonly MirrorLink _link;
 
     internal MirrorContext(MirrorLink link, StoredMirror stored)
@@ -23,9 +26,6 @@ public sealed class MirrorContext
 
     /// <summary>The mirrored topics, without per-partition progress.</summary>
     public IReadOnlyList<MirrorTopic> Topics => Stored.Topics;
-
-    /// <summary>The key-value entries that copiers have stored in the mirror's metadata.</summary>
-    public IReadOnlyDictionary<string, string> Marks => Stored.Marks;
 
     public MilenaClient Source => _link.Source;
 
@@ -62,29 +62,6 @@ public sealed class MirrorContext
         IReadOnlyList<MirrorTopic> topics, MirrorState to, string? note, CancellationToken cancellation) =>
         MoveAsync(topics.Select(topic => ToAlteredTopic(topic, note)), to, cancellation);
 
-    /// <summary>Stores small key-value entries in a topic's mirror metadata. A null value removes the entry.</summary>
-    /// <exception cref="ClientException">The topic's state has changed since it was read.</exception>
-    public Task MarkAsync(MirrorTopic topic, IReadOnlyDictionary<string, string?> marks, CancellationToken cancellation)
-    {
-        var alteredTopic = ToAlteredTopic(topic);
-        alteredTopic.Values =
-        [
-            .. marks.Select(mark => new AlterMirrorRequest.NamedValue { Name = mark.Key, Value = mark.Value }),
-        ];
-        return ChangeAsync(MirrorAction.Mark, new() { Topics = [alteredTopic] }, cancellation);
-    }
-
-    /// <summary>Stores small key-value entries in the mirror's metadata. A null value removes the entry.</summary>
-    public async Task MarkAsync(IReadOnlyDictionary<string, string?> marks, CancellationToken cancellation)
-    {
-        const int PerRequest = 500;
-        foreach (var chunk in marks.Select(
-            mark => new AlterMirrorRequest.Setting { Name = mark.Key, Value = mark.Value }).Chunk(PerRequest))
-        {
-            await ChangeAsync(MirrorAction.Mark, new() { Settings = [.. chunk] }, cancellation);
-        }
-    }
-
     /// <summary>Makes sure that the source's address still leads to the cluster with which the mirror began.</summary>
     /// <exception cref="MirrorRejectedException">It leads to another cluster.</exception>
     /// <exception cref="ClientException">The source does not respond.</exception>
@@ -98,21 +75,34 @@ public sealed class MirrorContext
         }
     }
 
-    /// <summary>Stores the same mark on several topics. A null value removes it.</summary>
-    internal async Task MarkTopicsAsync(
-        IEnumerable<MirrorTopic> topics, string name, string? value, CancellationToken cancellation)
+    /// <summary>Changes the stored progress of topics, and keeps what other copiers have stored meanwhile.</summary>
+    /// <param name="change">Gets a copy of a topic's latest progress. It may be called again.</param>
+    /// <exception cref="ClientException">A topic's state has changed since it was read.</exception>
+    internal async Task UpdateProgressAsync(
+        IEnumerable<MirrorTopic> topics,
+        Action<MirrorTopic, MirrorTopicProgress> change,
+        CancellationToken cancellation)
     {
-        const int PerRequest = 200;
-        foreach (var chunk in topics.Select(topic => ToAlteredTopic(topic)).Chunk(PerRequest))
+        foreach (var chunk in topics.Chunk(TopicsPerRequest))
         {
-            foreach (var topic in chunk)
+            var isStored = false;
+            while (!isStored)
             {
-                topic.Values = [new() { Name = name, Value = value }];
+                isStored = await TrySetProgressAsync(chunk, change, cancellation);
             }
-
-            await ChangeAsync(MirrorAction.Mark, new() { Topics = [.. chunk] }, cancellation);
         }
     }
+
+    /// <summary>Makes the same change to the progress of each topic.</summary>
+    internal Task UpdateProgressAsync(
+        IEnumerable<MirrorTopic> topics, Action<MirrorTopicProgress> change, CancellationToken cancellation) =>
+        UpdateProgressAsync(topics, (_, progress) => change(progress), cancellation);
+
+    internal Task SetConnectorStateAsync(string connector, CopiedConnectorState state, CancellationToken cancellation) =>
+        ChangeAsync(
+            MirrorAction.SetCopies,
+            new() { Connectors = [new() { Name = connector, State = (sbyte)state }] },
+            cancellation);
 
     /// <summary>Returns the current state of the topics, which may be newer than this snapshot.</summary>
     internal IReadOnlyList<MirrorTopic> FindLatestTopics() => _link.Host.Find(Name)?.Topics ?? [];
@@ -141,5 +131,38 @@ public sealed class MirrorContext
         }
 
         return _link.Host.ChangeAsync(request, cancellation);
+    }
+
+    /// <returns>False if the controller refuses because a topic's progress is no longer the expected one.</returns>
+    private async Task<bool> TrySetProgressAsync(
+        MirrorTopic[] topics, Action<MirrorTopic, MirrorTopicProgress> change, CancellationToken cancellation)
+    {
+        var expected = FindLatestProgress(topics);
+        var request = new AlterMirrorRequest();
+        foreach (var (topic, progress) in topics.Zip(expected))
+        {
+            var altered = ToAlteredTopic(topic);
+            altered.ExpectedProgress = progress.Encode();
+            altered.Progress = progress.With(copy => change(topic, copy)).Encode();
+            request.Topics.Add(altered);
+        }
+
+        try
+        {
+            await ChangeAsync(MirrorAction.SetProgress, request, cancellation);
+            return true;
+        }
+        catch (ClientException e)
+            when (e.Code == ErrorCode.InvalidUpdateVersion && !FindLatestProgress(topics).SequenceEqual(expected))
+        {
+            return false;
+        }
+    }
+
+    private List<MirrorTopicProgress> FindLatestProgress(MirrorTopic[] topics)
+    {
+        var latest = FindLatestTopics().IntersectBy(topics.Select(topic => topic.Id), topic => topic.Id)
+            .ToDictionary(topic => topic.Id);
+        return [.. topics.Select(topic => latest.GetValueOrDefault(topic.Id, topic).Progress)];
     }
 }

@@ -94,7 +94,9 @@ public sealed class MirrorLink(StoredMirror mirror, IMirrorHost host, MilenaClie
             return null;
         }
 
-        var isUnchanged = current.Settings.Equals(mirror.Settings) && current.SourceClusterId == mirror.SourceClusterId;
+        var isUnchanged = current.Settings.Equals(mirror.Settings)
+            && current.SourceClusterId == mirror.SourceClusterId
+            && current.Owner == mirror.Owner;
         return isUnchanged ? new MirrorContext(this, current) : null;
     }
 

@@ -15,7 +15,7 @@ public sealed class MirrorSupervisor : IAsyncDisposable
     private readonly List<IMirrorCopier> _copiers;
     private readonly CopierRuns _runs;
     private readonly List<Task> _loops;
-    private readonly Dictionary<string, Task> _switches = [];
+    private readonly Dictionary<Guid, Task> _switches = [];
 
     /// <summary>Creates the supervisor and starts its background loops.</summary>
     /// <param name="more">Copiers to run in addition to <see cref="MirrorCopiers"/>.</param>
@@ -96,7 +96,7 @@ public sealed class MirrorSupervisor : IAsyncDisposable
 
             var switchingTopics = (_link.FindContext()?.Topics ?? [])
                 .Where(topic => topic.State is MirrorState.CatchingUp or MirrorState.Sealing);
-            foreach (var id in switchingTopics.Select(topic => topic.Marks[MirrorMarks.Switch])
+            foreach (var id in switchingTopics.Select(topic => topic.Progress.CutoverId)
                 .Except(_switches.Keys)
                 .ToList())
             {

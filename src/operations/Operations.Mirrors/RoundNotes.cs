@@ -1,5 +1,4 @@
 using Milena.Client;
-using Milena.Model;
 using Milena.Wire;
 
 namespace Milena.Operations.Mirrors;
@@ -29,7 +28,7 @@ internal static class RoundNotes
         if (hasFailedOver && isOutdated && MirrorDrill.NextStepOf(round.Kind) is { } step)
         {
             var warnings = round.Notes.Where(note => note.IsWarning);
-            var isStepTaken = topics.Any(topic => topic.Marks.ContainsKey(FailoverMarks.Request));
+            var isStepTaken = topics.Any(topic => topic.Progress.HasFailover);
             return isStepTaken ? [.. warnings] : [.. warnings, new("failover", step)];
         }
 

@@ -1,4 +1,3 @@
-using System.Globalization;
 using Milena.Client;
 using Milena.Operations.Mirrors.Failover;
 using Milena.Operations.Mirrors.Positions;
@@ -14,8 +13,8 @@ namespace Milena.Operations.Mirrors;
 /// <remarks>
 /// Each step is a compare-and-set at the controller. After a failure, <see cref="RunAsync"/> may be called again.
 /// </remarks>
-/// <param name="id">The <see cref="MirrorMarks.Switch"/> of the topics.</param>
-internal sealed class SwitchRun(string id, MirrorLink link, CopierRuns copiers)
+/// <param name="id">The <see cref="MirrorTopicProgress.CutoverId"/> of the topics.</param>
+internal sealed class SwitchRun(Guid id, MirrorLink link, CopierRuns copiers)
 {
     private const int MaxListedTopics = 5;
 
@@ -78,7 +77,7 @@ internal sealed class SwitchRun(string id, MirrorLink link, CopierRuns copiers)
     }
 
     private static TimeSpan GetCutoverTimeout(MirrorTopic topic) =>
-        TimeSpan.FromMilliseconds(long.Parse(topic.Marks[MirrorMarks.SwitchTimeout], CultureInfo.InvariantCulture));
+        TimeSpan.FromMilliseconds(topic.Progress.CutoverTimeoutMs);
 
     private static string DescribeActiveWriters(IEnumerable<string> topics) =>
         $"The source still has writers on {FormatTopicNames(topics)}. Stop them, cut over, and start them again on this cluster.";
@@ -337,7 +336,7 @@ internal sealed class SwitchRun(string id, MirrorLink link, CopierRuns copiers)
         [
             .. topics.Where(
                 topic => topic.State is MirrorState.CatchingUp or MirrorState.Sealing
-                    && topic.Marks[MirrorMarks.Switch] == id),
+                    && topic.Progress.CutoverId == id),
         ];
 
     /// <summary>False once a topic was deleted, or a forced cutover has taken it over.</summary>

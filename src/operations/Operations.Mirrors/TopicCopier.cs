@@ -1,6 +1,6 @@
-using System.Globalization;
 using Milena.Client;
 using Milena.Model;
+using Milena.Operations.Mirrors.Migrations;
 using Milena.Operations.Mirrors.Services;
 using Milena.Protocol;
 using Milena.Wire;
@@ -55,7 +55,7 @@ internal sealed class TopicCopier : IMirrorCopier
         ];
         await AddTopicsAsync(context, [.. unmirrored.Except(deletedHere)], notes, cancellation);
         context.RejectedTopics = notes.Where(note => note.IsWarning).Select(note => note.Subject).ToHashSet();
-        notes.AddRange(await ForkCopy.CopyMissingLogIdsAsync(context, cancellation));
+        await MissingLogIds.CopyAsync(context, cancellation);
         await UpdateTopicsAsync(
             context,
             [.. context.Topics.Where(topic => topic.State < MirrorState.Switched && !topic.IsPaused)],
@@ -123,27 +123,12 @@ internal sealed class TopicCopier : IMirrorCopier
             // One topic that is refused must not keep the others out.
             foreach (var topic in chunk)
             {
-                if (await TryAddTopicAsync(context, topic, cancellation) is { } reason)
+                if (await TryAlterMirrorAsync(context, MirrorAction.AddTopics, [topic], cancellation) is { } reason)
                 {
                     notes.Add(CreateNotMirroredNote(topic.Name, reason));
                 }
             }
         }
-    }
-
-    /// <summary>During a rolling upgrade, the topic is added without its log id, which follows later.</summary>
-    /// <returns>Why the controller refuses; null if it does not.</returns>
-    private static async Task<string?> TryAddTopicAsync(
-        MirrorContext context, AlterMirrorRequest.AlteredTopic topic, CancellationToken cancellation)
-    {
-        var reason = await TryAlterMirrorAsync(context, MirrorAction.AddTopics, [topic], cancellation);
-        if (reason is null || !reason.Contains(LogHistory.IdSetting, StringComparison.Ordinal))
-        {
-            return reason;
-        }
-
-        topic.Values.RemoveAll(setting => setting.Name == LogHistory.IdSetting);
-        return await TryAlterMirrorAsync(context, MirrorAction.AddTopics, [topic], cancellation);
     }
 
     private static async Task UpdateTopicsAsync(
@@ -183,7 +168,7 @@ internal sealed class TopicCopier : IMirrorCopier
             }
             else if (localConfigs.Values.TryGetValue(resource, out var localSettings))
             {
-                await MarkLeaderEpochAsync(context, topic, GetMaxLeaderEpoch(described[topic.Name]), cancellation);
+                await StoreLeaderEpochAsync(context, topic, GetMaxLeaderEpoch(described[topic.Name]), cancellation);
                 await AddPartitionsAsync(context, topic, described[topic.Name].Partitions.Count, notes, cancellation);
                 notes.AddRange(
                     TopicSettings.DescribeUncopied(settings[resource], localSettings)
@@ -203,17 +188,14 @@ internal sealed class TopicCopier : IMirrorCopier
         topic.Partitions.Select(partition => partition.LeaderEpoch).Append(0).Max();
 
     /// <summary>Records the source's leader epoch, so that the controller raises the local epochs above it.</summary>
-    private static async Task MarkLeaderEpochAsync(
+    private static async Task StoreLeaderEpochAsync(
         MirrorContext context, MirrorTopic topic, int sourceEpoch, CancellationToken cancellation)
     {
-        if (!topic.Marks.TryGetValue(MirrorMarks.SourceLeaderEpoch, out var marked)
-            || sourceEpoch - int.Parse(marked, CultureInfo.InvariantCulture) > MirrorMarks.LeaderEpochGap / 2)
+        var storedEpoch = topic.Progress.SourceLeaderEpoch;
+        if (storedEpoch < 0 || sourceEpoch - storedEpoch > MirrorTopicProgress.LeaderEpochGap / 2)
         {
-            var mark = new Dictionary<string, string?>
-            {
-                [MirrorMarks.SourceLeaderEpoch] = sourceEpoch.ToString(CultureInfo.InvariantCulture),
-            };
-            await context.MarkAsync(topic, mark, cancellation);
+            await context.UpdateProgressAsync(
+                [topic], progress => progress.SourceLeaderEpoch = sourceEpoch, cancellation);
         }
     }
 
@@ -248,12 +230,10 @@ internal sealed class TopicCopier : IMirrorCopier
             return;
         }
 
-        if (!topic.Marks.ContainsKey(Groups.OffsetCut.FirstPartitionCount))
+        if (topic.Progress.FirstPartitionCount < 0)
         {
-            await context.MarkAsync(
-                topic,
-                new Dictionary<string, string?> { [Groups.OffsetCut.FirstPartitionCount] = $"{topic.PartitionCount}" },
-                cancellation);
+            await context.UpdateProgressAsync(
+                [topic], progress => progress.FirstPartitionCount = topic.PartitionCount, cancellation);
         }
 
         var alteredTopic = MirrorContext.ToAlteredTopic(topic);

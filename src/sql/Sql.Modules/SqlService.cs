@@ -134,7 +134,6 @@ internal sealed class SqlService(
         FindCoordinatorProblem = Node.FindCoordinatorProblem,
         ObserveTopicSettings = ObserveTopicSettings,
         ReportsTopicSettings = Node.OwnBroker is not null,
-        RequireRelease = (level, use) => Node.OwnBroker?.RequireRelease(level, use),
         FindBrokerBelow = FindBrokerBelow,
         NodeName = $"node{Node.Cluster.NodeId}",
         StateDirectory = options.StateDirectory ?? Path.Combine(Node.Configuration.FirstDirectory, "sql-state"),

@@ -76,7 +76,7 @@ public sealed partial class ApiVersionsHandler(BrokerContext broker, Func<IEnume
 
     private static IEnumerable<ApiVersionsResponse.FinalizedFeatureKey> ListFinalizedFeatures(MetadataImage image)
     {
-        var levels = image.Features.Where(feature => !ReleaseFeatures.IsMarker(feature.Key))
+        var levels = image.Features.Where(feature => !ReleaseFeatures.IsOwn(feature.Key))
             .Append(new(Features.Quorum.Name, Features.Quorum.Max));
         return levels.Select(feature => new ApiVersionsResponse.FinalizedFeatureKey
         {

@@ -43,7 +43,7 @@ public sealed class DescribeConfigsHandler(BrokerContext broker) : ApiHandler<De
             ResourceName = resource.ResourceName,
         };
 
-        // Clients that store offsets read a topic's LogHistory, producers of delayed records its schedule target, and
+        // Users read a topic's forks and log id, producers of delayed records its schedule target, and
         // services its Standby. They may lack DescribeConfigs, so Describe suffices to request one of these settings.
         var isTopic = resource.ResourceType == (sbyte)ConfigResourceType.Topic;
         var requestsClientSetting = resource.ConfigurationKeys

@@ -1,4 +1,3 @@
-using System.Runtime.CompilerServices;
 using Milena.Metadata.Image;
 using Milena.Model;
 using Milena.Network;
@@ -11,29 +10,8 @@ namespace Milena.Broker.Keys;
 /// <summary>The checks that reads and appends by key share.</summary>
 internal static class KeyTopics
 {
-    /// <summary>The parsed histories, by the immutable settings that they come from.</summary>
-    private static readonly ConditionalWeakTable<object, LogHistory> Histories = [];
-
     /// <returns>Null if there is no such topic.</returns>
-    public static LogHistory? FindHistory(MetadataImage image, Guid topicId)
-    {
-        if (image.FindTopic(topicId) is not { } topic)
-        {
-            return null;
-        }
-
-        var settings = image.ConfigOf(ConfigResource.Topic(topic.Name));
-        if (!Histories.TryGetValue(settings, out var history) || history.TopicId != topicId)
-        {
-            history = LogHistory.Parse(
-                topicId,
-                settings.GetValueOrDefault(LogHistory.IdSetting),
-                settings.GetValueOrDefault(TopicForks.Setting));
-            Histories.AddOrUpdate(settings, history);
-        }
-
-        return history;
-    }
+    public static LogHistory? FindHistory(MetadataImage image, Guid topicId) => image.FindTopic(topicId)?.History;
 
     /// <summary>Finds the leader of a partition that has a key index and that the client may use.</summary>
     /// <returns>Null, with the reason in <paramref name="failure"/>, if there is none.</returns>

@@ -24,7 +24,6 @@ public sealed class AlterMirrorHandler(BrokerContext broker) : GuardedApiHandler
         "topics", "topics.exclude", "groups", "groups.exclude", "access", "schemas.url", "connect.url",
         "sql.service.id", "max.bytes.per.second",
         "switch.quiet.ms", "groups.wait.ms", "groups.readers", "groups.writers", "back.without.forks", "source.standby",
-        MirrorImage.OwnerSetting,
     ];
 
     protected override async ValueTask<IResponseMessage?> HandleAsync(
@@ -113,12 +112,9 @@ public sealed class AlterMirrorHandler(BrokerContext broker) : GuardedApiHandler
     /// <summary>Names the request's user as the owner, in place of any from the client.</summary>
     private static void SetOwner(RequestContext context, AlterMirrorRequest request)
     {
-        request.Settings.RemoveAll(setting => setting.Name == MirrorImage.OwnerSetting);
-        if (context.Authorizer is not AllowAllAuthorizer)
-        {
-            var owner = new Requester(context.Connection.Principal, context.Connection.Host);
-            request.Settings.Add(new() { Name = MirrorImage.OwnerSetting, Value = owner.ToString() });
-        }
+        request.Owner = context.Authorizer is AllowAllAuthorizer
+            ? null
+            : new Requester(context.Connection.Principal, context.Connection.Host).ToString();
     }
 
     /// <summary>A user who resumes or moves a waiting mirror takes it over, so a failover stays one command.</summary>
@@ -191,7 +187,7 @@ public sealed class AlterMirrorHandler(BrokerContext broker) : GuardedApiHandler
 
         if (error == ErrorCode.UnknownServerError)
         {
-            return CreateErrorResponse(error, "The controller cannot decide on this. It may run an earlier version.");
+            return CreateErrorResponse(error, "The controller cannot decide on this. Its log has the reason.");
         }
 
         return CreateErrorResponse(error, reason: null);

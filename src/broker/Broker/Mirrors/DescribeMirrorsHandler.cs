@@ -5,6 +5,7 @@ using Milena.Network;
 using Milena.Protocol;
 using Milena.Security;
 using Milena.Wire;
+using Milena.Wire.Migrations;
 
 namespace Milena.Broker.Mirrors;
 
@@ -13,7 +14,7 @@ namespace Milena.Broker.Mirrors;
 /// status of the mirror supervisors on this node.
 /// </summary>
 public sealed class DescribeMirrorsHandler(BrokerContext broker) : ApiHandler<DescribeMirrorsRequest>(
-    ApiKey.DescribeMirrors, new(0, 0), [new(Operation.Describe, ResourceType.Cluster)])
+    ApiKey.DescribeMirrors, new(0, 1), [new(Operation.Describe, ResourceType.Cluster)])
 {
     protected override ValueTask<IResponseMessage?> HandleAsync(RequestContext context, DescribeMirrorsRequest request)
     {
@@ -28,7 +29,7 @@ public sealed class DescribeMirrorsHandler(BrokerContext broker) : ApiHandler<De
         var image = broker.Image;
         var mirrors = image.Mirrors.ByName.Values
             .Where(mirror => request.Mirror is null || request.Mirror == mirror.Name)
-            .Select(mirror => DescribeMirror(image, mirror));
+            .Select(mirror => DescribeMirror(image, mirror, context.ApiVersion));
         return ResponseTo(new DescribeMirrorsResponse
         {
             MetadataOffset = image.Offset,
@@ -40,7 +41,8 @@ public sealed class DescribeMirrorsHandler(BrokerContext broker) : ApiHandler<De
     private static long ToMillisecondsOrUnknown(TimeSpan? time) =>
         time is { } duration ? Math.Max(0, (long)duration.TotalMilliseconds) : -1;
 
-    private DescribeMirrorsResponse.DescribedMirror DescribeMirror(MetadataImage image, MirrorImage mirror)
+    private DescribeMirrorsResponse.DescribedMirror DescribeMirror(
+        MetadataImage image, MirrorImage mirror, short version)
     {
         var settings = mirror.Settings.All.Select(setting => new DescribeMirrorsResponse.Setting
         {
@@ -48,12 +50,13 @@ public sealed class DescribeMirrorsHandler(BrokerContext broker) : ApiHandler<De
             Value = MirrorSettings.Shown(setting.Key, setting.Value),
         });
         var topics = image.Mirrors.TopicsOf(mirror.Name)
-            .Select(topic => DescribeTopic(topic, image.FindTopic(topic.Id), mirror));
+            .Select(topic => DescribeTopic(topic, image.FindTopic(topic.Id), mirror, version));
         return new()
         {
             Name = mirror.Name,
             SourceClusterId = mirror.SourceClusterId,
             IsPaused = mirror.IsPaused,
+            Owner = mirror.Owner,
             Settings = [.. settings],
             Topics = [.. topics],
             Rounds = broker.MirrorSupervisors?.RoundsOf(mirror.Name) ?? [],
@@ -61,7 +64,7 @@ public sealed class DescribeMirrorsHandler(BrokerContext broker) : ApiHandler<De
     }
 
     private DescribeMirrorsResponse.DescribedTopic DescribeTopic(
-        MirroredTopic topic, TopicImage? localTopic, MirrorImage mirror) => new()
+        MirroredTopic topic, TopicImage? localTopic, MirrorImage mirror, short version) => new()
         {
             Name = topic.Name,
             TopicId = topic.Id,
@@ -74,10 +77,8 @@ public sealed class DescribeMirrorsHandler(BrokerContext broker) : ApiHandler<De
             IsPaused = topic.IsPaused,
             Note = topic.Note,
             SwitchOffsets = [.. topic.SwitchOffsets],
-            Marks =
-            [
-                .. topic.Marks.Select(mark => new DescribeMirrorsResponse.Mark { Name = mark.Key, Value = mark.Value }),
-            ],
+            Marks = version == 0 ? MirrorMarks.Describe(topic.Progress) : [],
+            Progress = topic.Progress.Encode(),
             Partitions = [.. DescribeLedPartitions(topic, localTopic, mirror)],
         };
 

@@ -107,6 +107,8 @@ internal static class BrokerHandlers
             new UpdateFeaturesHandler(context),
             new DescribeLossesHandler(context),
             new AcknowledgeLossesHandler(context),
+            new DescribeLogHistoriesHandler(context),
+            new AddForksHandler(context),
             new DescribeMirrorsHandler(context),
             new AlterMirrorHandler(context),
             new DescribeQuorumHandler(context, quorum),

@@ -20,7 +20,6 @@ using Milena.Metadata.Configs;
 using Milena.Metadata.Controller;
 using Milena.Metadata.Image;
 using Milena.Metadata.Quorum;
-using Milena.Metadata.Releases;
 using Milena.Mirroring;
 using Milena.Network;
 using Milena.Protocol;
@@ -102,8 +101,6 @@ public sealed class LocalBroker : IClusterAccess, IOwnBroker
             time,
             log,
             terminator.Fail);
-        Releases = new ReleaseRequirements(Metadata, Controller, log);
-        Replicas.Directory.LeadershipChanged += RequireReleaseForFolder;
         _ldap = LdapDirectory.Of(configuration.Kafka, time, log);
         _audit = configuration.Audit is { } audit ? new AuditTrail(audit.Topic, audit.Events, recordTime) : null;
         _clientMetrics = configuration.HasMetrics ? new ClientMetrics(time) : null;
@@ -141,8 +138,6 @@ public sealed class LocalBroker : IClusterAccess, IOwnBroker
     public string? ClaimedFrom => _metadata.ForeignClaim?.Sender.ToString();
 
     public ReplicaHost Replicas { get; }
-
-    public ReleaseRequirements Releases { get; }
 
     public CoordinatorDirectory Coordinators { get; } = new();
 
@@ -184,8 +179,6 @@ public sealed class LocalBroker : IClusterAccess, IOwnBroker
     public RestartSafety CheckRestartSafety() => Health.SafeToRestart();
 
     public bool MayHaveTopic(string name) => Metadata.Current.FindTopic(name) is not null;
-
-    public void RequireRelease(short level, string use) => Releases.Require(level, use);
 
     public CredentialStatus ReadCredentialStatus() => _credentials.ReadStatus();
 
@@ -268,7 +261,7 @@ public sealed class LocalBroker : IClusterAccess, IOwnBroker
     /// <summary>Call it after <see cref="CreateServices"/>, on a node that has metrics.</summary>
     internal IEnumerable<IMetricsSource> CreateMetrics(TimeProvider time)
     {
-        var changes = new PartitionChanges(NodeId, Metadata);
+        var changes = new Milena.Host.Metrics.PartitionChanges(NodeId, Metadata);
         return
         [
             new TrafficMetrics(Replicas.Traffic, Metadata),
@@ -293,17 +286,6 @@ public sealed class LocalBroker : IClusterAccess, IOwnBroker
 
         uses.Add(_ldap?.CertificateUse);
         return uses.OfType<CertificateUse>();
-    }
-
-    /// <summary>Earlier releases do not find a log whose folder has a number before the partition's name.</summary>
-    private void RequireReleaseForFolder(Replica replica)
-    {
-        var folder = Path.GetFileName(replica.Log.Folder);
-        var partition = replica.TopicPartition.ToString();
-        if (folder != partition && folder.EndsWith(partition, StringComparison.Ordinal))
-        {
-            Releases.Require(Model.ReleaseLevels.Release05, $"the folder {folder}");
-        }
     }
 
     private async Task<DescribeLogDirsResponse?> DescribeLogDirsAsync(int brokerId)

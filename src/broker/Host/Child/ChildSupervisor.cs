@@ -164,10 +164,6 @@ internal sealed partial class ChildSupervisor(
             case MessageKind.StartFailed:
                 _startError = message.ReadJson<string>();
                 break;
-            case MessageKind.RequireRelease:
-                var (level, use) = message.ReadJson<ReleaseRequest>();
-                broker.RequireRelease(level, use);
-                break;
             case MessageKind.Metrics:
                 Interlocked.Exchange(ref _metrics, null)?.SetResult(message.Payload);
                 break;

@@ -67,9 +67,6 @@ internal sealed class ParentBroker : IClusterAccess, IOwnBroker, INodeService
 
     public bool MayHaveTopic(string name) => Metadata.Current.FindTopic(name) is not null;
 
-    public void RequireRelease(short level, string use) =>
-        _parent.Send(ProcessMessage.FromJson(MessageKind.RequireRelease, new ReleaseRequest(level, use)));
-
     public (ITransport Transport, string Address) Reach(Requester requester)
     {
         var peers = PeerLogin.Of(_configuration, _peerSecurity, Authorizer, requester);

@@ -58,6 +58,3 @@ internal sealed record EndpointStatus(string Key, Uri? Address, string? WorkTopi
 /// <param name="BudgetBytes">The size of that budget.</param>
 internal sealed record ChildUsage(
     TimeSpan CpuTime, long ResidentBytes, TimeSpan GcPauses, long ReservedBytes, long BudgetBytes);
-
-/// <summary>The arguments of <see cref="Modules.IOwnBroker.RequireRelease"/>.</summary>
-internal sealed record ReleaseRequest(short Level, string Use);

@@ -32,9 +32,6 @@ internal enum MessageKind : byte
     /// <summary>From the child: the message of its <see cref="Configuration.StartupException"/>.</summary>
     StartFailed,
 
-    /// <summary>From the child: <see cref="ReleaseRequest"/>.</summary>
-    RequireRelease,
-
     /// <summary>From the child: its page of metrics, in Prometheus' text format.</summary>
     Metrics,
 }

@@ -38,7 +38,6 @@ internal static class MissingLeader
         ProbeResult.Responds => "responds",
         ProbeResult.OtherCluster => "belongs to another cluster",
         ProbeResult.OtherReplica => "has another disk or id, and cannot vote",
-        ProbeResult.FormerMember => "has not been recovered",
         _ => "does not respond",
     };
 }

@@ -15,7 +15,7 @@ namespace Milena.Host.Membership;
 /// <item>The survivors of a forced recovery probe the former voters, which then stop.</item>
 /// </list>
 /// </remarks>
-internal sealed partial class QuorumProber : ReceiveActor, IWithTimers
+internal sealed class QuorumProber : ReceiveActor, IWithTimers
 {
     /// <param name="Seeds">The quorum addresses of the other nodes in <c>--join</c>.</param>
     public sealed record Dependencies(
@@ -38,11 +38,6 @@ internal sealed partial class QuorumProber : ReceiveActor, IWithTimers
     /// <summary>An ordinary election ends sooner, and needs no probes.</summary>
     private const int QuietTicks = 2;
 
-    /// <summary>A node with a new disk can have an old epoch too, until it has found the leader.</summary>
-    private const int ProbesBeforeError = 10;
-
-    private const int ProbesBetweenErrors = 120;
-
     /// <summary>
     /// No caller may back off: it may be the only survivor, and a node with a new disk listens only briefly. See
     /// <see cref="AddressClaims"/>.
@@ -52,7 +47,6 @@ internal sealed partial class QuorumProber : ReceiveActor, IWithTimers
     private readonly Dependencies _node;
     private readonly HashSet<Target> _pending = [];
     private readonly Dictionary<Target, ProbeResult> _results = [];
-    private readonly Dictionary<Target, long> _formerMemberResponses = [];
     private long _ticksWithoutLeader;
 
     public QuorumProber(Dependencies node)
@@ -158,25 +152,5 @@ internal sealed partial class QuorumProber : ReceiveActor, IWithTimers
     {
         _pending.Remove(probed.Target);
         _results[probed.Target] = probed.Result;
-        if (probed.Result == ProbeResult.FormerMember)
-        {
-            ReportFormerMember(probed.Target);
-        }
     }
-
-    private void ReportFormerMember(Target target)
-    {
-        var responses = _formerMemberResponses.GetValueOrDefault(target) + 1;
-        _formerMemberResponses[target] = responses;
-        if (responses % ProbesBetweenErrors == ProbesBeforeError)
-        {
-            FormerMemberRuns(_node.Logger, new HostPort(target.Peer.Host, target.Peer.Port));
-        }
-    }
-
-    [LoggerMessage(
-        Level = LogLevel.Error,
-        Message = "The node at {Address} runs with its data from before the recovery, and may serve a second cluster. "
-            + "Stop it, and empty its data directories")]
-    private static partial void FormerMemberRuns(ILogger log, HostPort address);
 }

@@ -1,5 +1,4 @@
 using Milena.Metadata.Image;
-using Milena.Metadata.Releases;
 
 namespace Milena.Host.Modules;
 
@@ -16,7 +15,4 @@ public interface IOwnBroker
 
     /// <summary>Whether it has heard none for longer than an election takes.</summary>
     bool HasLostQuorum { get; }
-
-    /// <inheritdoc cref="ReleaseRequirements.Require"/>
-    void RequireRelease(short level, string use);
 }

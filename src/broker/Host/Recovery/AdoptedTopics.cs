@@ -1,4 +1,5 @@
 using System.Globalization;
+using Milena.Metadata.Configs;
 using Milena.Metadata.Image;
 using Milena.Protocol;
 using Milena.Settings;
@@ -31,9 +32,9 @@ internal static class AdoptedTopics
         };
         settings.TryAdd(
             TopicSettingRules.TargetReplicationFactor, topic.ReplicationFactor.ToString(CultureInfo.InvariantCulture));
-        foreach (var (name, value) in settings)
+        foreach (var record in HistorySettings.CreateRecords(topic.Name, topic.Id, settings))
         {
-            yield return UnlistedTopics.CreateSetting(topic.Name, name, value);
+            yield return record;
         }
 
         for (var index = 0; index < topic.Partitions; index++)

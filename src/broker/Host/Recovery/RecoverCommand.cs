@@ -222,9 +222,9 @@ public sealed class RecoverCommand(IReadOnlyList<NodeModule> modules) : ICommand
 
         async Task<Voter?> FindRunningAsync(Voter replica)
         {
-            var probe = QuorumProbe.CreateRequest(plan.Source.ClusterId, replica.Key, senderId: -1, [], logEpoch: 0);
+            var probe = QuorumProbe.CreateRequest(plan.Source.ClusterId, replica.Key, senderId: -1, [], log: default);
             var response = await transport.SendAsync(replica.Peer, probe, ProbeTimeout);
-            return QuorumProbe.ReadResult(response, logEpoch: 0) == ProbeResult.Responds ? replica : null;
+            return QuorumProbe.ReadResult(response) == ProbeResult.Responds ? replica : null;
         }
     }
 

@@ -4,6 +4,7 @@ using Milena.Metadata.Controller;
 using Milena.Metadata.Image;
 using Milena.Metadata.Log;
 using Milena.Metadata.Quorum;
+using Milena.Metadata.Releases;
 using Milena.Metadata.Snapshots;
 using Milena.Model;
 using Milena.Protocol;
@@ -52,11 +53,13 @@ internal sealed class RecoveryPlan
 
         TieredTopics = tieredTopics ?? [];
         var image = UnlistedTopics.AddTo(
-            AdoptedTopics.AddTo(SourceImage, TieredTopics), Source.Metadata.End.Epoch, Survivors);
+            AdoptedTopics.AddTo(SourceImage, TieredTopics), Source.Metadata.DecodeLineage(), Survivors);
         Partitions = RecoverPartitions(image);
         var offsetsEpoch = AlignOffsetsEpochs();
         Image = image.With(
         [
+            // The survivors run this release, and no other node can return with its metadata.
+            .. ReleaseFeatures.RaiseLevel(image),
             .. Partitions.Select(partition => partition.Record),
             .. SourceImage.Brokers.Values.SelectMany(CreateBrokerRecords),
             .. Survivors.Select(survivor => AwaitedSurvivors.CreateAwaitRecord(survivor.NodeId)),
@@ -67,6 +70,7 @@ internal sealed class RecoveryPlan
             .. ForkIncompleteTopics(image, offsetsEpoch),
         ]);
         Snapshot = ChooseSnapshotId();
+        Voters = Voters.WithRecoveryEpoch(Snapshot.Epoch);
     }
 
     /// <summary>In the order of their ids.</summary>
@@ -93,7 +97,7 @@ internal sealed class RecoveryPlan
     /// same offsets, so one side would be lost.
     /// </summary>
     public IEnumerable<Survivor> FormerMembers => Survivors.Where(
-        survivor => RecoveryEpochs.AreSeparated(survivor.Metadata.End.Epoch, Source.Metadata.End.Epoch)
+        survivor => survivor.Metadata.DecodeLineage().IsLeftOutBy(Source.Metadata.DecodeLineage())
             && !AwaitedSurvivors.IsAwaited(SourceImage, survivor.NodeId));
 
     /// <summary>The lost nodes without a vote. The metadata does not name their directories, so any matches.</summary>
@@ -218,7 +222,7 @@ internal sealed class RecoveryPlan
             .. ImageRecords.Of(Image).SelectMany(MetadataRecords.Encode),
             .. Voters.All.SelectMany(voter => voter.Key.DirectoryId.ToByteArray()),
         ];
-        var epoch = RecoveryEpochs.ChooseNext(ends.Max(end => end.Epoch), Survivors[0].NodeId, Crc32C.Compute(content));
+        var epoch = LogLineage.ChooseRecoveryEpoch(ends.Max(end => end.Epoch), Crc32C.Compute(content));
         return new SnapshotId(ends.Max(end => end.EndOffset) + OffsetMargin, epoch);
     }
 }

@@ -36,6 +36,9 @@ internal sealed record SurvivingMetadata(
     public MetadataImage DecodeImage() => MetadataImage.Empty.With([.. Records.Select(DecodeRecord)]);
 
     /// <exception cref="InvalidDataException">The bytes are damaged.</exception>
+    public LogLineage DecodeLineage() => new(DecodeVoters().RecoveryEpoch, End.Epoch);
+
+    /// <exception cref="InvalidDataException">The bytes are damaged.</exception>
     public VoterSet DecodeVoters() =>
         VoterList.TryDecode(Voters) ?? throw new InvalidDataException("The voters of an export cannot be read.");
 

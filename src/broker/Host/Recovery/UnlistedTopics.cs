@@ -12,11 +12,11 @@ internal static class UnlistedTopics
 {
     private sealed record FoundLog(int NodeId, SurvivingLog Log);
 
-    /// <param name="epoch">The epoch of the image's last record.</param>
-    public static MetadataImage AddTo(MetadataImage image, int epoch, IReadOnlyList<Survivor> survivors)
+    /// <param name="lineage">Of the log that the image comes from.</param>
+    public static MetadataImage AddTo(MetadataImage image, LogLineage lineage, IReadOnlyList<Survivor> survivors)
     {
         var logs = survivors.SelectMany(
-            survivor => survivor.Logs.Where(log => !WasDeleted(log, survivor, image, epoch)),
+            survivor => survivor.Logs.Where(log => !WasDeleted(log, survivor, image, lineage)),
             (survivor, log) => new FoundLog(survivor.NodeId, log));
         var records = logs.GroupBy(found => found.Log.Topic).SelectMany(topic => CreateRecords(image, [.. topic]));
         return image.With([.. records]);
@@ -26,10 +26,10 @@ internal static class UnlistedTopics
     /// The image continues the survivor's own metadata, unless a recovery lies between them. So a topic that only the
     /// survivor knows was deleted.
     /// </summary>
-    private static bool WasDeleted(SurvivingLog log, Survivor survivor, MetadataImage image, int epoch) =>
+    private static bool WasDeleted(SurvivingLog log, Survivor survivor, MetadataImage image, LogLineage lineage) =>
         log.IsKnown
         && image.FindTopic(log.TopicId) is null
-        && !RecoveryEpochs.AreSeparated(survivor.Metadata.End.Epoch, epoch);
+        && !survivor.Metadata.DecodeLineage().IsLeftOutBy(lineage);
 
     /// <param name="logs">The logs of one topic name.</param>
     private static IEnumerable<IMessage> CreateRecords(MetadataImage image, List<FoundLog> logs)
@@ -89,6 +89,6 @@ internal static class UnlistedTopics
         return [CreateSetting(topic, "retention.ms", "-1"), CreateSetting(topic, "retention.bytes", "-1")];
     }
 
-    public static ConfigRecord CreateSetting(string topic, string name, string value) =>
+    private static ConfigRecord CreateSetting(string topic, string name, string value) =>
         new() { ResourceType = (sbyte)ConfigResourceType.Topic, ResourceName = topic, Name = name, Value = value };
 }

@@ -72,7 +72,10 @@ public sealed class ConfigResolver(StaticSettings settings, int brokerId)
         MetadataImage image, in ConfigResource resource, ConfigSource source, SettingDefinition definition)
     {
         var layers = new List<ConfigSynonym>(3);
-        if (image.ConfigOf(resource).TryGetValue(definition.Name, out var resourceValue))
+        var values = HistorySettings.Contains(definition.Name)
+            ? HistorySettings.AddTo(image, resource)
+            : image.ConfigOf(resource);
+        if (values.TryGetValue(definition.Name, out var resourceValue))
         {
             layers.Add(new ConfigSynonym(definition.Name, resourceValue, source));
         }

@@ -21,8 +21,7 @@ public static class RestoringTopics
             return null;
         }
 
-        var settings = image.ConfigOf(ConfigResource.Topic(partition.Topic));
-        var forks = TopicForks.Parse(settings.GetValueOrDefault(TopicForks.Setting));
+        var forks = image.FindTopic(partition.Topic)?.History.Forks ?? TopicForks.None;
         var restoredEnd = forks.All.LastOrDefault()?.GetStartOffset(partition.Partition) ?? 0;
         return logEndOffset < restoredEnd ? new Standby(SiteRole.Restoring).Explain(partition.Topic) : null;
     }

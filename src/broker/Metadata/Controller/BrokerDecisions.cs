@@ -1,6 +1,9 @@
 using System.Collections.Immutable;
+using Microsoft.Extensions.Logging;
 using Milena.Metadata.Controller.Balancing;
 using Milena.Metadata.Image;
+using Milena.Metadata.Migrations;
+using Milena.Metadata.Releases;
 using Milena.Metadata.Snapshots;
 using Milena.Model;
 using Milena.Protocol;
@@ -12,7 +15,7 @@ namespace Milena.Metadata.Controller;
 /// Registers a new broker, or a new incarnation of a known one. The broker is fenced until it reports that it has
 /// caught up.
 /// </summary>
-public static class RegisterBrokerDecision
+public static partial class RegisterBrokerDecision
 {
     /// <param name="nextOffset">
     /// The metadata offset that the registration will have; it becomes the broker's epoch.
@@ -48,14 +51,16 @@ public static class RegisterBrokerDecision
         }
 
         var records = new List<IMessage> { CreateRegistrationRecord(request, nextOffset) };
-        if (image.Features.IsEmpty)
+        if (image.Features.Keys.All(ReleaseFeatures.IsOwn))
         {
-            // Only a new cluster takes its feature levels here. Later the operator raises them (UpdateFeatures), once
-            // all brokers support them.
+            // Only a new cluster takes Kafka's feature levels here. Later the operator raises them (UpdateFeatures),
+            // once all brokers support them.
             records.AddRange(UpdateFeaturesDecision.CreateInitialFeatureRecords(image, context));
             // At once, so that no choice of a new cluster's user is taken for an earlier default.
             records.AddRange(ReplicationDefaultsUpgrade.Reconcile(image.With(records), context));
         }
+
+        records.AddRange(ReleaseFeatures.RaiseLevelIfSupported(image.With(records)));
 
         // The image may still show the previous incarnation as leader. If it did not close its logs, it may also lack
         // records that it acknowledged.
@@ -71,8 +76,7 @@ public static class RegisterBrokerDecision
     /// The request with which a running broker changes its addresses. Its epoch, state and partitions stay as they are.
     /// </summary>
     /// <remarks>
-    /// The request names no features, so that a controller of an earlier version refuses it and does not take it for a
-    /// restart.
+    /// The request names no features, which tells it from a restart.
     /// </remarks>
     public static BrokerRegistrationRequest Amendment(
         BrokerRegistration running, string clusterId, IEnumerable<BrokerEndPoint> endPoints) => new()
@@ -119,6 +123,13 @@ public static class RegisterBrokerDecision
         if (request.ClusterId != clusterId)
         {
             return ErrorCode.InconsistentClusterId;
+        }
+
+        var release = request.Features.Find(feature => feature.Name == ReleaseLevels.Feature)?.MaxSupportedVersion;
+        if (release is not >= ReleaseLevels.Release05)
+        {
+            BrokerTooOld(context.Logger, request.BrokerId);
+            return ErrorCode.UnsupportedVersion;
         }
 
         if (image.Features.Any(feature => !SupportsFeatureLevel(request, feature.Key, feature.Value)))
@@ -191,6 +202,13 @@ public static class RegisterBrokerDecision
         LogDirs = [.. request.LogDirs],
         Fenced = true,
     };
+
+    /// <remarks>The response has no field for a message, and the broker could not show a new one.</remarks>
+    [LoggerMessage(
+        Level = LogLevel.Error,
+        Message = "Broker {BrokerId} is refused, because it runs a release before 0.5.0. Upgrade all nodes to 0.5.0 "
+            + "first, or stop all nodes and start them with this release")]
+    private static partial void BrokerTooOld(ILogger log, int brokerId);
 }
 
 /// <summary>

@@ -2,7 +2,6 @@ using System.Collections.Immutable;
 using System.Globalization;
 using Milena.Metadata.Configs;
 using Milena.Metadata.Image;
-using Milena.Metadata.Releases;
 using Milena.Model;
 using Milena.Protocol;
 using Milena.Settings;
@@ -121,16 +120,13 @@ public static class AlterConfigsDecision
                 context.CreatePartitionChanges(image.With([.. records, .. changes]), _ => true).ElectMissingLeaders());
         }
 
-        // A fork records where a topic diverged from its mirror's source after a forced cutover. Sinks reload the
-        // forks when they see a new leader epoch, so start a new epoch by setting the same leader again.
-        var forked = records.OfType<ConfigRecord>().Where(record => record.Name == TopicForks.Setting);
-        foreach (var topic in forked.Select(record => image.With(changes).FindTopic(record.ResourceName))
-            .OfType<TopicImage>()
-            .ToList())
+        var forked = records.OfType<LogHistoryRecord>()
+            .Where(record => ForkDecisions.HasOtherForks(image.TopicsById[record.TopicId], record))
+            .ToList();
+        if (forked.Count > 0)
         {
-            changes.AddRange(topic.Partitions.Select(
-                (partition, index) =>
-                    new PartitionChangeRecord { TopicId = topic.Id, PartitionId = index, Leader = partition.Leader }));
+            var topics = image.With(changes).TopicsById;
+            changes.AddRange(forked.SelectMany(record => ForkDecisions.BeginLeaderEpochs(topics[record.TopicId])));
         }
 
         return changes;
@@ -165,7 +161,7 @@ public static class AlterConfigsDecision
             return (ErrorCode.InvalidRequest, $"Null value not supported for the setting {valueless.Name}.");
         }
 
-        var current = image.ConfigOf(target);
+        var current = HistorySettings.AddTo(image, target);
         var altered = current.ToBuilder();
         foreach (var change in changes)
         {
@@ -185,9 +181,7 @@ public static class AlterConfigsDecision
         }
 
         ResetToKeyIndexDefaults(changes, altered);
-        var conflict = ReleaseUses.CheckSettings(image, target, current, altered)
-            ?? CheckSettingsTogether(image, target, current, altered, context);
-        if (conflict is not null)
+        if (CheckSettingsTogether(image, target, current, altered, context) is { } conflict)
         {
             return (ErrorCode.InvalidConfig, conflict);
         }
@@ -198,19 +192,19 @@ public static class AlterConfigsDecision
             return (ErrorCode.UnknownTopicOrPartition, $"The topic '{target.Name}' does not exist.");
         }
 
-        foreach (var name in changes.Select(change => change.Name))
+        var changedNames = changes.Select(change => change.Name)
+            .Where(name => altered.GetValueOrDefault(name) != current.GetValueOrDefault(name))
+            .ToLookup(HistorySettings.Contains);
+        records.AddRange(changedNames[false].Select(name => new ConfigRecord
         {
-            var value = altered.GetValueOrDefault(name);
-            if (value != current.GetValueOrDefault(name))
-            {
-                records.Add(new ConfigRecord
-                {
-                    ResourceType = (sbyte)target.Type,
-                    ResourceName = target.Name,
-                    Name = name,
-                    Value = value,
-                });
-            }
+            ResourceType = (sbyte)target.Type,
+            ResourceName = target.Name,
+            Name = name,
+            Value = altered.GetValueOrDefault(name),
+        }));
+        if (changedNames.Contains(true))
+        {
+            records.Add(HistorySettings.CreateChangeRecord(image.TopicsByName[target.Name], altered));
         }
 
         return (ErrorCode.None, null);

@@ -3,6 +3,7 @@ using Akka.Event;
 using Milena.Metadata.Controller.Balancing;
 using Milena.Metadata.Image;
 using Milena.Metadata.Log;
+using Milena.Metadata.Migrations;
 using Milena.Metadata.Releases;
 using Milena.Model;
 using Milena.Protocol;
@@ -86,14 +87,13 @@ public sealed class ControllerActor : ReceiveActor, IWithTimers
         Receive<Decide>(OnDecide);
         Receive<Applied>(OnApplied);
         Receive<StoreVoterLedger>(store => RunPeriodicDecision((latest, _) => store.Ledger.CreateRecords(latest)));
-        var releases = new ReleaseDecisions();
         Receive<ReconcileMetadata>(_ =>
         {
             RunPeriodicDecision(InitialUsers.Reconcile);
             RunPeriodicDecision(ReplicationDefaultsUpgrade.Reconcile);
             RunPeriodicDecision(MinInSyncDecisions.Reconcile);
-            RunPeriodicDecision(MirrorIdentities.Reconcile);
-            RunPeriodicDecision(releases.Reconcile);
+            RunPeriodicDecision(MirrorSlotUpgrade.Reconcile);
+            RunPeriodicDecision((latest, _) => ReleaseFeatures.RaiseLevelIfSupported(latest));
         });
         Receive<BalanceLeaders>(_ => RunPeriodicDecision(ElectLeadersDecision.Balance));
         Receive<SweepTokens>(_ => RunPeriodicDecision(TokenDecisions.Sweep));
@@ -184,7 +184,7 @@ public sealed class ControllerActor : ReceiveActor, IWithTimers
         IReadOnlyList<IMessage> records;
         try
         {
-            records = AddImpliedRecords(decide(_latestImage, _context));
+            records = PrepareAppend(decide(_latestImage, _context));
         }
         catch (Exception e)
         {
@@ -259,7 +259,7 @@ public sealed class ControllerActor : ReceiveActor, IWithTimers
         try
         {
             var decision = DispatchRequest(decide.Request);
-            return decision with { Records = AddImpliedRecords(decision.Records) };
+            return decision with { Records = PrepareAppend(decision.Records) };
         }
         catch (Exception e)
         {
@@ -269,15 +269,15 @@ public sealed class ControllerActor : ReceiveActor, IWithTimers
         }
     }
 
-    /// <summary>Adds what must be committed together with a decision's records.</summary>
-    private IReadOnlyList<IMessage> AddImpliedRecords(IReadOnlyList<IMessage> records)
+    /// <summary>Completes a decision's records, in a form that all registered brokers can read.</summary>
+    private IReadOnlyList<IMessage> PrepareAppend(IReadOnlyList<IMessage> records)
     {
         var withLosses = LossDecisions.AddElectionLosses(_latestImage, records, _context.Time);
-        return ReleaseDecisions.AddLevelRecords(_latestImage, withLosses, _context);
+        return StateAsSettings.ForAppend(_latestImage, withLosses);
     }
 
     private Decision DispatchRequest(IRequestMessage request) =>
-        MixedVersionGuard.Reject(_latestImage, request) ?? request switch
+        request switch
         {
             CreateTopicsRequest create => CreateTopicsDecision.Decide(_latestImage, create, _context),
             DeleteTopicsRequest delete => DeleteTopicsDecision.Decide(_latestImage, delete),
@@ -307,6 +307,7 @@ public sealed class ControllerActor : ReceiveActor, IWithTimers
             ExpireDelegationTokenRequest expire => TokenDecisions.Expire(_latestImage, expire, _context),
             AlterClientQuotasRequest alter => AlterClientQuotasDecision.Decide(_latestImage, alter),
             AlterMirrorRequest alter => MirrorDecisions.Decide(_latestImage, alter, _context),
+            AddForksRequest add => ForkDecisions.Add(_latestImage, add),
             ReportLossesRequest report => LossDecisions.Report(_latestImage, report),
             AcknowledgeLossesRequest acknowledge => LossDecisions.Acknowledge(_latestImage, acknowledge),
             _ => throw new ArgumentException($"The controller does not decide on {request.GetType().Name}."),

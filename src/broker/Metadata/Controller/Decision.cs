@@ -2,6 +2,7 @@ using Microsoft.Extensions.Logging;
 using Microsoft.Extensions.Logging.Abstractions;
 using Milena.Metadata.Configs;
 using Milena.Metadata.Image;
+using Milena.Metadata.Migrations;
 using Milena.Protocol;
 using Milena.Security.Authentication;
 using Milena.Settings;

@@ -128,7 +128,7 @@ public static class UpdateFeaturesDecision
 
             if (update.Feature == ReleaseLevels.Feature)
             {
-                records.AddRange(ReleaseFeatures.WriteClusterLevel(image, update.MaxVersionLevel));
+                records.AddRange(ReleaseFeatures.RaiseLevelIfSupported(image));
             }
             else if (update.MaxVersionLevel != GetFinalizedLevel(image, update.Feature))
             {
@@ -184,7 +184,7 @@ public static class UpdateFeaturesDecision
 
         if (update.Feature == ReleaseLevels.Feature)
         {
-            return ReleaseDecisions.CheckUpdate(image, level, isUpgrade: type == Upgrade);
+            return ReleaseFeatures.CheckUpdate(image, level);
         }
 
         if (Features.Supported.Append(Features.Quorum).FirstOrDefault(feature => feature.Name == update.Feature)

@@ -1,5 +1,4 @@
 using Milena.Metadata.Image;
-using Milena.Metadata.Releases;
 using Milena.Model;
 using Milena.Protocol;
 
@@ -20,17 +19,7 @@ public sealed class ForcedQuorumLosses(MetadataImage image, long foundAtMs)
         PartitionLoss.UnknownOffset,
         "the cluster was recovered without a replica that is known to have been in sync");
 
-    /// <returns>No records while a broker of an earlier release is registered.</returns>
-    public IReadOnlyList<IMessage> CreateRecords()
-    {
-        if (_changes.Records.Count == 0 || !LossChanges.AreSupported(image))
-        {
-            return [];
-        }
-
-        var level = Math.Max(ReleaseUses.Losses, ReleaseFeatures.GetClusterLevel(image));
-        return [.. _changes.Records, .. ReleaseFeatures.WriteClusterLevel(image, level)];
-    }
+    public IReadOnlyList<IMessage> CreateRecords() => _changes.Records;
 
     private void Add(PartitionRecord partition, LossKind kind, long firstOffset, string reason)
     {

@@ -12,7 +12,7 @@ internal static class InitialUsers
 {
     public static IReadOnlyList<IMessage> Reconcile(MetadataImage image, ControllerContext context)
     {
-        if (context.InitialUser is { } user && image.Access.Users.IsEmpty && MixedVersionGuard.Find(image) is null)
+        if (context.InitialUser is { } user && image.Access.Users.IsEmpty)
         {
             var users = new[] { user, user.WithOtherMechanism }.OfType<InitialUser>();
             return [.. users.Select(first => AccessRecords.Of(first.Name, first.Hash, first.Credential))];

@@ -22,9 +22,9 @@ internal sealed class LossChanges(MetadataImage image)
 
     public IReadOnlyList<IMessage> Records => _records;
 
-    /// <summary>Whether all brokers can read a <see cref="LossRecord"/>. An earlier one would stop at it.</summary>
+    /// <summary>Whether all brokers can read a <see cref="LossRecord"/>. One of 0.5.0 would stop at it.</summary>
     public static bool AreSupported(MetadataImage image) =>
-        ReleaseFeatures.GetLowestBrokerLevel(image) >= ReleaseUses.Losses;
+        ReleaseFeatures.GetClusterLevel(image) >= ReleaseLevels.Release06;
 
     /// <summary>Ignores a loss that is recorded already, or whose topic is deleted.</summary>
     public void Add(Guid topicId, int partition, PartitionLoss found)

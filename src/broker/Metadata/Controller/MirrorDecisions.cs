@@ -1,9 +1,8 @@
-using System.Globalization;
 using Milena.Metadata.Image;
-using Milena.Metadata.Releases;
 using Milena.Model;
 using Milena.Protocol;
 using Milena.Wire;
+using Milena.Wire.Migrations;
 
 namespace Milena.Metadata.Controller;
 
@@ -19,6 +18,7 @@ public static class MirrorDecisions
 
     public static Decision Decide(MetadataImage image, AlterMirrorRequest request, ControllerContext context)
     {
+        AlterMirrorTexts.ReadTexts(request);
         if ((MirrorAction)request.Action == MirrorAction.Truncate)
         {
             // The mirror is another cluster's.
@@ -66,12 +66,9 @@ public static class MirrorDecisions
         {
             var mirror = image.Mirrors.ByName[topics.Key];
             var deletedNames = mirror.Deleted.Union(topics.Select(topic => topic.Name));
-            records.AddRange(topics.SelectMany(topic => MirrorRecords.Remove(image, topic)));
             records.AddRange(MirrorRecords.Write(image, mirror with { Deleted = deletedNames }));
         }
 
-        records.AddRange(deleted.SelectMany(id => MirrorRecords.RemoveEpochs(image, id)));
-        records.AddRange(deleted.SelectMany(id => MirrorRecords.RemoveTruncations(image, id)));
         return records;
     }
 
@@ -90,7 +87,7 @@ public static class MirrorDecisions
         if (existing is not null)
         {
             // The same request again: its first response may have been lost.
-            if (WithoutOwner(existing.Settings).Equals(WithoutOwner(settings)))
+            if (existing.Settings.Equals(settings))
             {
                 return Accept(records: [], topics: []);
             }
@@ -107,18 +104,13 @@ public static class MirrorDecisions
                 $"A mirror's name has 1 to {MaxNameLength} letters, digits, '.', '_' and '-'.");
         }
 
-        if (ReleaseFeatures.CheckBrokers(image, ReleaseUses.Mirrors, "A mirror") is { } outdated)
-        {
-            return Reject(ErrorCode.UnsupportedVersion, outdated);
-        }
-
         if (image.Mirrors.ByName.Count >= MaxMirrors)
         {
             return Reject(ErrorCode.PolicyViolation, $"A cluster may have {MaxMirrors} mirrors.");
         }
 
-        return ValidateAndStoreMirror(
-            image, new MirrorImage(request.Mirror, settings, request.SourceClusterId, IsPaused: false));
+        var mirror = new MirrorImage(request.Mirror, settings, request.SourceClusterId, IsPaused: false);
+        return ValidateAndStoreMirror(image, mirror with { Owner = request.Owner });
     }
 
     private static Decision ChangeMirror(MetadataImage image, MirrorImage mirror, AlterMirrorRequest request)
@@ -130,13 +122,9 @@ public static class MirrorDecisions
         }
 
         // The broker has just authorized the user who makes the change, and who now owns the mirror.
-        var hasNewOwner = request.Settings.Exists(setting => setting.Name == MirrorImage.OwnerSetting);
-        var marks = hasNewOwner ? mirror.Marks.Remove(MirrorImage.OwnerProblemMark) : mirror.Marks;
-        return ValidateAndStoreMirror(image, mirror with { Settings = settings, Marks = marks });
+        var owned = request.Owner is null ? mirror : mirror with { Owner = request.Owner, OwnerProblem = null };
+        return ValidateAndStoreMirror(image, owned with { Settings = settings });
     }
-
-    private static MirrorSettings WithoutOwner(MirrorSettings settings) =>
-        settings.With([new(MirrorImage.OwnerSetting, null)]);
 
     private static Decision ValidateAndStoreMirror(MetadataImage image, MirrorImage mirror)
     {
@@ -182,9 +170,7 @@ public static class MirrorDecisions
             [
                 .. deleted.Select(topic => new RemoveTopicRecord { TopicId = topic.Id }),
                 .. DeletedTopicEpochs.Remember(image, deleted),
-                .. topics.SelectMany(topic => MirrorRecords.Remove(image, topic)),
-                .. following.SelectMany(topic => MirrorRecords.RemoveEpochs(image, topic.Id)),
-                .. MirrorRecords.Remove(image, mirror),
+                new RemoveMirrorRecord { Name = mirror.Name },
             ],
             following);
     }
@@ -211,14 +197,14 @@ public static class MirrorDecisions
             // Pause or Resume without topic names applies to the whole mirror.
             _ when names.Count == 0 =>
                 Accept(MirrorRecords.Write(image, mirror with { IsPaused = action == MirrorAction.Pause }), []),
-            MirrorAction.Pause =>
-                Accept(topics.SelectMany(topic => MirrorRecords.Write(image, topic, isPaused: true)), topics),
+            MirrorAction.Pause => Accept(
+                topics.SelectMany(topic => MirrorRecords.Write(image, topic with { IsPausedItself = true })), topics),
             // The remaining cases resume individual topics.
             _ when mirror.IsPaused => Reject(
                 ErrorCode.InvalidRequest, $"All of it is paused. Resume it first: milena mirror resume {mirror.Name}"),
             _ => Accept(
                 topics.Where(topic => topic.IsPaused)
-                    .SelectMany(topic => MirrorRecords.Write(image, topic with { Note = null }, isPaused: false))
+                    .SelectMany(topic => MirrorRecords.Write(image, topic with { Note = null, IsPausedItself = false }))
                     .Concat(MirrorRecords.Write(image, mirror with { Deleted = mirror.Deleted.Except(names) })),
                 topics),
         };
@@ -241,21 +227,23 @@ public static class MirrorDecisions
             return Reject(ErrorCode.InvalidRequest, error);
         }
 
-        var id = context.NewId().ToString("N");
-        var timeout = Math.Max(0, request.PatienceMs).ToString(CultureInfo.InvariantCulture);
+        var id = context.NewId();
         var switching = following.Concat(inCutover.Where(topic => isForced && !topic.IsForced)).Select(topic =>
             TransitionTopic(topic, isForced ? MirrorState.Sealing : MirrorState.CatchingUp, context) with
             {
                 IsForced = isForced,
-                Marks = topic.Marks.SetItem(MirrorMarks.Switch, id).SetItem(MirrorMarks.SwitchTimeout, timeout),
+                Progress = topic.Progress.With(progress =>
+                {
+                    progress.CutoverId = id;
+                    progress.CutoverTimeoutMs = Math.Max(0, request.PatienceMs);
+                }),
             });
         var abortedFailbacks = inFailback.Select(topic => TransitionTopic(topic, MirrorState.Switched, context));
         var changed = switching.Concat(abortedFailbacks);
-        var failover = request.Settings.Find(setting => setting.Name == FailoverMarks.Request)?.Value;
-        if (isForced && Guid.TryParse(failover, out var failoverId))
+        if (isForced && request.FailoverId != Guid.Empty)
         {
-            changed = changed.UnionBy(topics, topic => topic.Id)
-                .Select(topic => topic with { Marks = topic.Marks.SetItem(FailoverMarks.Request, $"{failoverId:N}") });
+            changed = changed.UnionBy(topics, topic => topic.Id).Select(topic =>
+                topic with { Progress = topic.Progress.With(progress => progress.FailoverId = request.FailoverId) });
         }
 
         return Accept(changed.SelectMany(topic => MirrorRecords.Write(image, topic)), topics);
@@ -312,8 +300,7 @@ public static class MirrorDecisions
     private static MirroredTopic PermitSetAside(MirroredTopic topic, ControllerContext context)
     {
         var returning = TransitionTopic(topic, MirrorState.Returning, context);
-        var epoch = returning.Epoch.ToString(CultureInfo.InvariantCulture);
-        return returning with { Marks = returning.Marks.SetItem(MirrorMarks.SetAsideEpoch, epoch) };
+        return returning with { Progress = topic.Progress.With(progress => progress.SetAsideEpoch = returning.Epoch) };
     }
 
     private static string DescribeTopicsAsSubject(List<MirroredTopic> topics) =>

@@ -1,11 +1,9 @@
 using System.Buffers.Binary;
-using System.Globalization;
 using System.Security.Cryptography;
 using System.Text;
 using Milena.Metadata.Image;
 using Milena.Metadata.Snapshots;
 using Milena.Protocol;
-using Milena.Wire;
 
 namespace Milena.Metadata.Controller;
 
@@ -15,8 +13,9 @@ namespace Milena.Metadata.Controller;
 /// <remarks>
 /// With its first mirror, a cluster permanently gets a <i>slot</i>: a number that selects its own ranges of producer
 /// ids, schema ids and query ids. The slot has no record of its own. It follows from the range that contains
-/// <see cref="MetadataImage.NextProducerId"/>, so nodes of all versions keep allocating within that range. Leader
-/// epochs are kept a fixed gap above those of the source, because a client that moves over must see them increase.
+/// <see cref="MetadataImage.NextProducerId"/>.
+/// Leader epochs are kept a fixed gap above those of the source, because a client that moves over must see them
+/// increase.
 /// </remarks>
 public static class MirrorIdentities
 {
@@ -28,7 +27,7 @@ public static class MirrorIdentities
     /// <summary>Chosen so that all ids stay below 2^53, the limit up to which JSON parsers are exact.</summary>
     private const long ProducerIdsPerSlot = 1L << 39;
 
-    /// <summary>Caps the initial leader epoch, so that later elections have room below the 32-bit limit.</summary>
+    /// <summary>Caps the initial leader epoch, so that later elections stay below the 32-bit limit.</summary>
     private const int MaxFirstLeaderEpoch = 2_000_000_000;
 
     /// <returns>0 to 9,999; null for a cluster that has never had a mirror.</returns>
@@ -36,12 +35,6 @@ public static class MirrorIdentities
         IsInSlot(image.NextProducerId)
             ? (int)((image.NextProducerId - FirstSlotProducerId) / ProducerIdsPerSlot % Slots)
             : null;
-
-    /// <summary>
-    /// Reserves a slot if the cluster has, or once had, mirrors that were started by a version without slots.
-    /// </summary>
-    internal static IReadOnlyList<IMessage> Reconcile(MetadataImage image, ControllerContext context) =>
-        image.Mirrors is { IsEmpty: true, FirstEpochs.IsEmpty: true } ? [] : ReserveSlot(image, [], context);
 
     /// <summary>The record that gives the cluster its slot; none if it has one.</summary>
     /// <param name="newSources">The cluster ids of sources that the image does not have yet.</param>
@@ -68,9 +61,8 @@ public static class MirrorIdentities
     /// <summary>The lowest leader epoch that a mirrored topic may have.</summary>
     internal static int MinLeaderEpoch(MirroredTopic topic)
     {
-        var source = long.Parse(
-            topic.Marks.GetValueOrDefault(MirrorMarks.SourceLeaderEpoch, "0"), CultureInfo.InvariantCulture);
-        return (int)Math.Min(source + MirrorMarks.LeaderEpochGap, MaxFirstLeaderEpoch);
+        var source = Math.Max(0L, topic.Progress.SourceLeaderEpoch);
+        return (int)Math.Min(source + MirrorTopicProgress.LeaderEpochGap, MaxFirstLeaderEpoch);
     }
 
     /// <summary>
@@ -85,6 +77,27 @@ public static class MirrorIdentities
             where entry.Item.LeaderEpoch < minEpoch
             let raised = entry.Item with { LeaderEpoch = minEpoch, PartitionEpoch = entry.Item.PartitionEpoch + 1 }
             select ImageRecords.Of(mirrored.Id, entry.Index, raised);
+    }
+
+    /// <summary>
+    /// The records that begin a new leader epoch in each partition, above <see cref="MinLeaderEpoch"/>, and store it in
+    /// <see cref="MirrorsImage.FirstEpochs"/>.
+    /// </summary>
+    /// <remarks>
+    /// A follower replicates no batch of an epoch before it has learned of that epoch. It therefore always knows
+    /// whether a batch comes from the source cluster's producers or from this cluster's.
+    /// </remarks>
+    internal static IEnumerable<IMessage> BeginFirstEpochs(MetadataImage image, MirroredTopic mirrored)
+    {
+        var topic = image.TopicsById[mirrored.Id];
+        var minEpoch = MinLeaderEpoch(mirrored);
+        var epochs = topic.Partitions.Select(partition => Math.Max(partition.LeaderEpoch, minEpoch) + 1);
+        return
+        [
+            .. RaiseLeaderEpochs(image, mirrored),
+            new MirrorEpochsRecord { TopicId = topic.Id, FirstEpochs = [.. epochs] },
+            .. ForkDecisions.BeginLeaderEpochs(topic),
+        ];
     }
 
     /// <summary>

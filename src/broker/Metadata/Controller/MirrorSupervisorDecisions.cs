@@ -1,4 +1,3 @@
-using System.Globalization;
 using System.Text;
 using Milena.Metadata.Image;
 using Milena.Model;
@@ -11,7 +10,7 @@ namespace Milena.Metadata.Controller;
 
 /// <summary>
 /// Handles the requests of a mirror's supervisor: adding topics and partitions, changing the state of topics, and
-/// storing marks (key-value pairs in which the supervisor keeps its own state).
+/// storing what must survive its restart.
 /// </summary>
 /// <remarks>
 /// Two supervisors may briefly run at once. Each change of a topic therefore carries the topic id and epoch that the
@@ -19,7 +18,7 @@ namespace Milena.Metadata.Controller;
 /// </remarks>
 internal static class MirrorSupervisorDecisions
 {
-    private const int MaxMarkLength = 32_000;
+    private const int MaxTextBytes = 32_000;
 
     public static Decision Decide(
         MetadataImage image, MirrorImage mirror, AlterMirrorRequest request, ControllerContext context)
@@ -30,13 +29,12 @@ internal static class MirrorSupervisorDecisions
         }
 
         // Reject oversized strings here, because a record that cannot be serialized would stop the controller.
-        if (request.Settings.Select(mark => (mark.Name, mark.Value))
-            .Concat(request.Topics.SelectMany(topic => topic.Values).Select(value => (value.Name, value.Value)))
-            .Any(entry => Math.Max(
-                Encoding.UTF8.GetByteCount(entry.Name), Encoding.UTF8.GetByteCount(entry.Value ?? ""))
-                > MaxMarkLength))
+        var texts = request.Topics.SelectMany(topic => topic.Values)
+            .SelectMany(setting => new[] { setting.Name, setting.Value })
+            .Concat(request.Connectors.Select(connector => connector.Name));
+        if (texts.Any(text => Encoding.UTF8.GetByteCount(text ?? "") > MaxTextBytes))
         {
-            return Reject(ErrorCode.InvalidRequest, $"A name or a value has more than {MaxMarkLength} bytes.");
+            return Reject(ErrorCode.InvalidRequest, $"A name or a value has more than {MaxTextBytes} bytes.");
         }
 
         if ((MirrorAction)request.Action == MirrorAction.AddTopics)
@@ -61,20 +59,20 @@ internal static class MirrorSupervisorDecisions
         {
             MirrorAction.AddPartitions => AddPartitions(image, request, context),
             MirrorAction.Move => ChangeTopicStates(image, topics, (MirrorState)request.State, context),
-            MirrorAction.Mark => Accept(
-                topics.SelectMany(topic => UpdateTopicMarks(image, topic.Stored, topic.Wanted))
-                    .Concat(request.Settings.Select(mark => MirrorRecords.Mark(mirror, mark.Name, mark.Value))),
-                []),
-            MirrorAction.Halt => Accept(
-                topics.SelectMany(topic =>
-                    MirrorRecords.Write(
-                        image, topic.Stored with { Note = ErrorText.Clip(topic.Wanted.Note) }, isPaused: true)), []),
+            MirrorAction.Halt => Accept(topics.SelectMany(topic => Halt(image, topic.Stored, topic.Wanted.Note)), []),
+            MirrorAction.SetProgress => SetProgress(image, topics),
+            MirrorAction.SetCopies => SetCopies(image, mirror, request),
+            MirrorAction.SetOwnerProblem =>
+                Accept(
+                    MirrorRecords.Write(image, mirror with { OwnerProblem = ErrorText.Clip(request.OwnerProblem) }),
+                    []),
             _ => Reject(ErrorCode.InvalidRequest, $"{request.Action} is no action on a mirror."),
         };
     }
 
     /// <summary>
-    /// Creates topics and marks them as mirrored in one atomic append, so that no client can write to them in between.
+    /// Creates topics and makes them mirrored ones in one atomic append, so that no client can write to them in
+    /// between.
     /// </summary>
     private static Decision AddMirroredTopics(
         MetadataImage image, MirrorImage mirror, AlterMirrorRequest request, ControllerContext context)
@@ -132,7 +130,7 @@ internal static class MirrorSupervisorDecisions
             {
                 Name = result.Name,
                 Since = context.Time.GetUtcNow(),
-                Marks = [new(MirrorMarks.SourceLeaderEpoch, wanted.Epoch.ToString(CultureInfo.InvariantCulture))],
+                Progress = new() { SourceLeaderEpoch = wanted.Epoch },
             }).ToList();
         var firstEpochs = topics.ToDictionary(topic => topic.Id, MirrorIdentities.MinLeaderEpoch);
         foreach (var partition in created.Records.OfType<PartitionRecord>())
@@ -194,29 +192,30 @@ internal static class MirrorSupervisorDecisions
             {
                 Note = ErrorText.Clip(wanted.Note),
                 IsForced = stored.IsForced && to != MirrorState.Following,
-                Marks = to == MirrorState.Following ? stored.Marks.Remove(FailoverMarks.Request) : stored.Marks,
+                Progress = to == MirrorState.Following
+                    ? stored.Progress.With(progress => progress.FailoverId = Guid.Empty)
+                    : stored.Progress,
             };
             if (completesCutover && stored.IsForced)
             {
-                records.Add(MirrorRecords.Fork(image, stored.Name, moved.Since, wanted.SwitchOffsets));
+                records.Add(HistoryRecords.AddFork(image.TopicsById[stored.Id], moved.Since, wanted.SwitchOffsets));
             }
 
             if (completesCutover)
             {
-                var now = moved.Since.ToUnixTimeMilliseconds().ToString(CultureInfo.InvariantCulture);
+                var now = moved.Since.ToUnixTimeMilliseconds();
                 moved = moved with
                 {
-                    Marks = stored.Marks.SetItem(MirrorMarks.SwitchedAt, now),
+                    Progress = stored.Progress.With(progress => progress.SwitchedAtMs = now),
                     SwitchOffsets = [.. wanted.SwitchOffsets],
                 };
             }
 
             records.AddRange(MirrorRecords.Write(image, moved));
             var endsFailback = stored.State == MirrorState.HandingBack && to == MirrorState.Following;
-            if ((completesCutover || endsFailback) && image.FindTopic(stored.Id) is { } topic)
+            if (completesCutover || endsFailback)
             {
-                records.AddRange(MirrorIdentities.RaiseLeaderEpochs(image, stored));
-                records.AddRange(MirrorRecords.BumpLeaderEpochs(image, topic, MirrorIdentities.MinLeaderEpoch(stored)));
+                records.AddRange(MirrorIdentities.BeginFirstEpochs(image, stored));
             }
         }
 
@@ -236,17 +235,48 @@ internal static class MirrorSupervisorDecisions
         _ => false,
     };
 
-    private static IEnumerable<IMessage> UpdateTopicMarks(
-        MetadataImage image, MirroredTopic topic, AlterMirrorRequest.AlteredTopic wanted)
+    private static IEnumerable<IMessage> Halt(MetadataImage image, MirroredTopic topic, string? note) =>
+        MirrorRecords.Write(image, topic with { Note = ErrorText.Clip(note), IsPausedItself = true });
+
+    /// <summary>
+    /// Several copiers change the progress of a topic within one epoch, so this is a compare-and-set.
+    /// </summary>
+    private static Decision SetProgress(
+        MetadataImage image, List<(MirroredTopic Stored, AlterMirrorRequest.AlteredTopic Wanted)> topics)
     {
-        var marked = topic with
+        var records = new List<IMessage>();
+        foreach (var (stored, wanted) in topics)
         {
-            Marks = wanted.Values.Aggregate(
-                topic.Marks,
-                (marks, mark) => mark.Value is null ? marks.Remove(mark.Name) : marks.SetItem(mark.Name, mark.Value)),
-        };
-        var follows = marked.State is MirrorState.Following or MirrorState.CatchingUp;
-        return MirrorRecords.Write(image, marked)
-            .Concat(follows ? MirrorIdentities.RaiseLeaderEpochs(image, marked) : []);
+            if (!wanted.ExpectedProgress.Span.SequenceEqual(stored.Progress.Encode()))
+            {
+                return Reject(ErrorCode.InvalidUpdateVersion, $"The state of '{stored.Name}' has changed meanwhile.");
+            }
+
+            var changed = stored with { Progress = MirrorTopicProgress.Decode(wanted.Progress) };
+            records.AddRange(MirrorRecords.Write(image, changed));
+            if (changed.State is MirrorState.Following or MirrorState.CatchingUp)
+            {
+                records.AddRange(MirrorIdentities.RaiseLeaderEpochs(image, changed));
+            }
+        }
+
+        return Accept(records, []);
+    }
+
+    private static Decision SetCopies(MetadataImage image, MirrorImage mirror, AlterMirrorRequest request)
+    {
+        var connectors = mirror.Connectors.SetItems(
+            request.Connectors.Select(
+                connector => KeyValuePair.Create(connector.Name, (CopiedConnectorState)connector.State)));
+        var copies = request.Copies.Select(copy => new MirrorCopyRecord
+        {
+            Mirror = mirror.Name,
+            Kind = copy.Kind,
+            Key = copy.Key,
+            Digest = copy.Digest,
+            PendingDigest = copy.PendingDigest,
+            Retention = copy.Retention,
+        });
+        return Accept(MirrorRecords.Write(image, mirror with { Connectors = connectors }).Concat(copies), []);
     }
 }

@@ -10,9 +10,8 @@ namespace Milena.Metadata.Controller;
 /// id, and no other directory ever gets it.
 /// </summary>
 /// <remarks>
-/// The request is a broker registration with neither a broker id nor a cluster id, so a controller of an earlier
-/// version rejects it. The response carries the id in its broker epoch field. Allocated ids are stored as config
-/// records, which nodes of all versions can read, under a resource name that no client request can address.
+/// The request is a broker registration with neither a broker id nor a cluster id. The response carries the id in its
+/// broker epoch field. Allocated ids are stored as config records, under a resource name that no client can address.
 /// </remarks>
 public static class NodeIdDecision
 {

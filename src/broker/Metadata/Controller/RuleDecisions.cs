@@ -1,5 +1,4 @@
 using Milena.Metadata.Image;
-using Milena.Metadata.Releases;
 using Milena.Model;
 using Milena.Protocol;
 using Milena.Security;
@@ -31,7 +30,6 @@ public static class CreateAclsDecision
                 (Operation)creation.Operation,
                 (RulePermission)creation.PermissionType);
             var problem = rule.Check()
-                ?? ReleaseFeatures.CheckBrokers(image, ReleaseUses.GetAclLevel(rule.Principal), "An ACL of a group")
                 ?? (records.Count == MaxRules ? $"A request can add at most {MaxRules} ACLs." : null);
             response.Results.Add(new()
             {

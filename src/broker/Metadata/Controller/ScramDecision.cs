@@ -64,7 +64,7 @@ public static class AlterUserScramCredentialsDecision
     /// <summary>Stores the keys that a mirror has read from its source.</summary>
     public static Decision SetKeys(MetadataImage image, SetScramKeysRequest request)
     {
-        var (error, message) = ValidateKeys(image, request);
+        var (error, message) = ValidateKeys(request);
         var credential = new ScramCredential(
             request.Salt.ToArray(), request.StoredKey.ToArray(), request.ServerKey.ToArray(), request.Iterations);
         return new Decision(
@@ -75,14 +75,8 @@ public static class AlterUserScramCredentialsDecision
     private static bool IsLastCredential(MetadataImage image, RemoveUserScramCredentialRecord removal) =>
         image.Access.Users[removal.Name].With((ScramHash)removal.Mechanism, credential: null) == UserCredentials.None;
 
-    private static (ErrorCode Error, string? Message) ValidateKeys(MetadataImage image, SetScramKeysRequest request)
+    private static (ErrorCode Error, string? Message) ValidateKeys(SetScramKeysRequest request)
     {
-        if (MixedVersionGuard.Find(image) is { } broker)
-        {
-            return (ErrorCode.UnsupportedVersion,
-                $"Broker {broker.Id} runs an earlier version, which cannot read users.");
-        }
-
         if (request.ServerKey.Length != request.StoredKey.Length)
         {
             return (ErrorCode.UnacceptableCredential, "The two keys of a credential have the same length.");

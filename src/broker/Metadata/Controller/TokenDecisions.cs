@@ -29,8 +29,7 @@ public static class TokenDecisions
 
     public static Decision Create(MetadataImage image, CreateDelegationTokenRequest request, ControllerContext context)
     {
-        // A broker of an earlier version would stop when it reads the token record, and a broker without the secret key
-        // would reject logins with the token.
+        // A broker without the secret key would reject logins with the token.
         if (image.FindBrokerWithout(Feature) is not null)
         {
             return Decision.Reject(

@@ -1,7 +1,6 @@
 using System.Collections.Immutable;
 using Milena.Metadata.Configs;
 using Milena.Metadata.Image;
-using Milena.Metadata.Releases;
 using Milena.Model;
 using Milena.Protocol;
 using Milena.Settings;
@@ -65,13 +64,13 @@ public static class CreateTopicsDecision
 
         var key = TopicNames.CollisionKey(topic.Name);
         var collidingNames = key.Contains('_') ? existingByCollisionKey.Value[key] : [];
-        if ((collidingNames.FirstOrDefault() ?? createdByCollisionKey.GetValueOrDefault(key)) is { } rival)
+        if ((collidingNames.FirstOrDefault() ?? createdByCollisionKey.GetValueOrDefault(key)) is { } other)
         {
             return CreateRejection(topic.Name, ErrorCode.InvalidTopicException,
-                $"The name '{topic.Name}' collides with the topic {rival}: metrics do not tell '.' from '_'. Choose another name.");
+                $"The name '{topic.Name}' collides with the topic {other}: metrics do not tell '.' from '_'. Choose another name.");
         }
 
-        if ((CheckConfigs(image, topic, context) ?? ScheduleTopics.CheckNew(image, topic, context.ServiceTopics))
+        if ((CheckConfigs(topic, context) ?? ScheduleTopics.CheckNew(image, topic, context.ServiceTopics))
             is { } configError)
         {
             return CreateRejection(topic.Name, ErrorCode.InvalidConfig, configError);
@@ -90,13 +89,7 @@ public static class CreateTopicsDecision
         var id = context.NewId();
         createdByCollisionKey[key] = topic.Name;
         records.Add(new TopicRecord { Name = topic.Name, TopicId = id });
-        records.AddRange(configs.Select(config => new ConfigRecord
-        {
-            ResourceType = (sbyte)ConfigResourceType.Topic,
-            ResourceName = topic.Name,
-            Name = config.Key,
-            Value = config.Value,
-        }));
+        records.AddRange(HistorySettings.CreateRecords(topic.Name, id, configs));
         if (NeedsDefaultTarget(topic, configs, context))
         {
             records.Add(TargetReplicationFactor.CreateRecord(topic.Name, context.DefaultReplicationFactor));
@@ -146,8 +139,7 @@ public static class CreateTopicsDecision
             : TargetReplicationFactor.LimitToBrokers(image, context.DefaultReplicationFactor);
     }
 
-    private static string? CheckConfigs(
-        MetadataImage image, CreateTopicsRequest.CreatableTopic topic, ControllerContext context)
+    private static string? CheckConfigs(CreateTopicsRequest.CreatableTopic topic, ControllerContext context)
     {
         foreach (var config in topic.Configs)
         {
@@ -164,9 +156,7 @@ public static class CreateTopicsDecision
 
         var configs = topic.Configs.ToDictionary(config => config.Name, config => config.Value!);
         var none = ImmutableDictionary<string, string>.Empty;
-        return ReleaseUses.CheckSettings(image, ConfigResource.Topic(topic.Name), none, configs)
-            ?? TopicSettingRules.CheckTogether(configs)
-            ?? TopicSettingRules.CheckTier(none, configs, context.Settings);
+        return TopicSettingRules.CheckTogether(configs) ?? TopicSettingRules.CheckTier(none, configs, context.Settings);
     }
 
     private static (ErrorCode Error, string Message) AssignReplicas(

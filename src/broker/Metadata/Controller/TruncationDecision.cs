@@ -1,4 +1,3 @@
-using System.Globalization;
 using Milena.Metadata.Image;
 using Milena.Model;
 using Milena.Protocol;
@@ -10,7 +9,6 @@ namespace Milena.Metadata.Controller;
 /// Stores the truncations that a mirror of this cluster orders for a failback. Each begins a leader epoch, whose leader
 /// carries it out.
 /// </summary>
-/// <remarks>The request has one topic. Its values map partitions to their <see cref="PartitionTruncation"/>.</remarks>
 internal static class TruncationDecision
 {
     public static Decision Decide(MetadataImage image, AlterMirrorRequest request)
@@ -30,7 +28,7 @@ internal static class TruncationDecision
             return Reject(ErrorCode.PolicyViolation, $"The topic '{topic.Name}' is read-only.");
         }
 
-        if (wanted.Values.Count > 0 && StatefulFeatures.FindTopic(topic.Name) is { IsSigned: true })
+        if (wanted.Truncations.Count > 0 && StatefulFeatures.FindTopic(topic.Name) is { IsSigned: true })
         {
             return Reject(
                 ErrorCode.PolicyViolation,
@@ -39,14 +37,13 @@ internal static class TruncationDecision
 
         var records = new List<IMessage>();
         var seenPartitions = new HashSet<int>();
-        foreach (var value in wanted.Values)
+        foreach (var truncation in wanted.Truncations)
         {
-            var isNumber = int.TryParse(value.Name, NumberStyles.None, CultureInfo.InvariantCulture, out var index);
-            var partition = isNumber ? topic.Find(index) : null;
-            var truncation = PartitionTruncation.TryParse(value.Value);
-            if (partition is null || truncation is null || !seenPartitions.Add(index))
+            var index = truncation.PartitionIndex;
+            var hasRecords = truncation.Offset >= 0 && truncation.Offset < truncation.SavedEndOffset;
+            if (topic.Find(index) is not { } partition || !hasRecords || !seenPartitions.Add(index))
             {
-                return Reject(ErrorCode.InvalidRequest, $"The truncation of partition '{value.Name}' is invalid.");
+                return Reject(ErrorCode.InvalidRequest, $"The truncation of partition {index} is invalid.");
             }
 
             // Another leader may have other records at the saved offsets.
@@ -55,7 +52,8 @@ internal static class TruncationDecision
                 return Reject(ErrorCode.InvalidUpdateVersion, $"The leader of {topic.Name}-{index} has changed.");
             }
 
-            records.AddRange(MirrorRecords.WriteTruncation(topic.Id, index, truncation, partition.Leader));
+            var range = new PartitionTruncation(truncation.LeaderEpoch, truncation.Offset, truncation.SavedEndOffset);
+            records.Add(MirrorRecords.CreateTruncationRecord(topic.Id, index, new(range, partition.Leader)));
             records.Add(BeginEpochWithoutFollowers(topic.Id, index, partition));
         }
 

@@ -10,7 +10,7 @@ namespace Milena.Metadata.Controller;
 
 /// <summary>What the quorum's next leader must know to finish a replacement of voters.</summary>
 /// <remarks>
-/// Stored as config records, which nodes of all versions can read, under a resource name that no client can address.
+/// Stored as config records, under a resource name that no client can address.
 /// </remarks>
 /// <param name="Count">The number of voters to return to; null while no voter is being replaced.</param>
 /// <param name="Released">

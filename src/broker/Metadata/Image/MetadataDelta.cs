@@ -1,4 +1,5 @@
 using System.Collections.Immutable;
+using Milena.Metadata.Migrations;
 using Milena.Protocol;
 
 namespace Milena.Metadata.Image;
@@ -19,16 +20,21 @@ public sealed class MetadataDelta(MetadataImage image)
     private readonly Dictionary<Guid, TopicInProgress> _changedTopics = [];
     private readonly Dictionary<Guid, TopicImage> _deletedTopics = [];
     private readonly HashSet<ConfigResource> _changedConfigs = [];
-    private readonly HashSet<string> _newNames = [];
+    private readonly Dictionary<string, Guid> _newIdsByName = [];
     private readonly AccessDelta _access = new(image.Access);
     private long _nextProducerId = image.NextProducerId;
     private LossesImage _losses = image.Losses;
+    private MirrorsImage _mirrors = image.Mirrors;
+    private ImmutableDictionary<string, DeletedTopic> _deletedNames = image.DeletedTopics;
+    private ImmutableSortedDictionary<long, int> _offsetsEpochsByFork = image.OffsetsEpochsByFork;
+    private StateAsSettings? _stateAsSettings;
 
-    private sealed record TopicInProgress(string Name, List<PartitionRegistration> Partitions);
+    /// <param name="Topic">Up to date except for its partitions.</param>
+    private sealed record TopicInProgress(TopicImage Topic, List<PartitionRegistration> Partitions);
 
     public MetadataImage Base => image;
 
-    /// <summary>Topics that are new or have changed partitions.</summary>
+    /// <summary>Topics that are new, or whose partitions or history have changed.</summary>
     public IReadOnlyCollection<Guid> ChangedTopics => _changedTopics.Keys;
 
     public IReadOnlyCollection<TopicImage> DeletedTopics => _deletedTopics.Values;
@@ -39,6 +45,12 @@ public sealed class MetadataDelta(MetadataImage image)
     /// <exception cref="InvalidDataException">The record is inconsistent with the earlier records.</exception>
     public void Replay(IMessage record)
     {
+        if (record is ConfigRecord setting && TryReadStateAsSettings(setting))
+        {
+            return;
+        }
+
+        FinishStateAsSettings();
         switch (record)
         {
             case TopicRecord topic:
@@ -82,6 +94,22 @@ public sealed class MetadataDelta(MetadataImage image)
             case RemoveLossRecord removed:
                 _losses = _losses.Remove(removed.LossId);
                 break;
+            case LogHistoryRecord history:
+                Replay(history);
+                break;
+            case DeletedTopicRecord { NextLeaderEpoch: 0 } forgotten:
+                _deletedNames = _deletedNames.Remove(forgotten.Name);
+                break;
+            case DeletedTopicRecord deleted:
+                _deletedNames = _deletedNames.SetItem(
+                    deleted.Name, new(deleted.NextLeaderEpoch, deleted.MetadataOffset));
+                break;
+            case RecoveryForkRecord fork:
+                _offsetsEpochsByFork = _offsetsEpochsByFork.SetItem(fork.ForkId, fork.OffsetsLeaderEpoch);
+                break;
+            case IMessage when MirrorRecords.IsMirrorRecord(record):
+                _mirrors = MirrorRecords.Apply(_mirrors, record);
+                break;
             case NoOpRecord:
                 break;
             default:
@@ -99,6 +127,7 @@ public sealed class MetadataDelta(MetadataImage image)
     /// <summary>The image after the changes.</summary>
     public MetadataImage Apply(long offset, int epoch)
     {
+        FinishStateAsSettings();
         var byName = image.TopicsByName;
         var byId = image.TopicsById;
         if (_changedTopics.Count + _deletedTopics.Count > 0)
@@ -111,9 +140,9 @@ public sealed class MetadataDelta(MetadataImage image)
                 ids.Remove(topic.Id);
             }
 
-            foreach (var (id, topic) in _changedTopics)
+            foreach (var (topic, partitions) in _changedTopics.Values)
             {
-                names[topic.Name] = ids[id] = new TopicImage(topic.Name, id, [.. topic.Partitions]);
+                names[topic.Name] = ids[topic.Id] = topic with { Partitions = [.. partitions] };
             }
 
             byName = names.ToImmutable();
@@ -126,8 +155,60 @@ public sealed class MetadataDelta(MetadataImage image)
         {
             Access = _access.Apply(),
             Losses = _losses,
-            Mirrors = MirrorRecords.Read(image.Mirrors, _changedConfigs, configs),
+            Mirrors = _mirrors,
+            DeletedTopics = _deletedNames,
+            OffsetsEpochsByFork = _offsetsEpochsByFork,
         };
+    }
+
+    /// <returns>False for an ordinary setting.</returns>
+    private bool TryReadStateAsSettings(ConfigRecord record)
+    {
+        var resource = new ConfigResource((ConfigResourceType)record.ResourceType, record.ResourceName);
+        if (!StateAsSettings.HoldsState(resource, record.Name))
+        {
+            return false;
+        }
+
+        if (_stateAsSettings?.Resource != resource)
+        {
+            FinishStateAsSettings();
+        }
+
+        _stateAsSettings ??= StateAsSettings.BeginReading(resource, _mirrors, FindTopic(resource.Name));
+        if (_stateAsSettings.Read(record))
+        {
+            FinishStateAsSettings();
+        }
+
+        return true;
+    }
+
+    private void FinishStateAsSettings()
+    {
+        if (_stateAsSettings is not { } settings)
+        {
+            return;
+        }
+
+        _stateAsSettings = null;
+        foreach (var record in settings.Translate(_mirrors, FindTopic(settings.Resource.Name)))
+        {
+            Replay(record);
+        }
+    }
+
+    /// <returns>The topic as it is now, except for its partitions.</returns>
+    private TopicImage? FindTopic(string name)
+    {
+        var stored = image.FindTopic(name);
+        var id = _newIdsByName.TryGetValue(name, out var newId) ? newId : stored?.Id;
+        if (id is null || _deletedTopics.ContainsKey(id.Value))
+        {
+            return null;
+        }
+
+        return _changedTopics.GetValueOrDefault(id.Value)?.Topic ?? stored;
     }
 
     private TopicInProgress GetTopicForUpdate(Guid id)
@@ -135,7 +216,7 @@ public sealed class MetadataDelta(MetadataImage image)
         if (!_changedTopics.TryGetValue(id, out var topic))
         {
             var existing = GetExistingTopic(id);
-            topic = new TopicInProgress(existing.Name, [.. existing.Partitions]);
+            topic = new TopicInProgress(existing, [.. existing.Partitions]);
             _changedTopics.Add(id, topic);
         }
 
@@ -172,14 +253,14 @@ public sealed class MetadataDelta(MetadataImage image)
     {
         var conflicting = image.FindTopic(record.TopicId) ?? image.FindTopic(record.Name);
         if ((conflicting is not null && !_deletedTopics.ContainsKey(conflicting.Id))
-            || !_newNames.Add(record.Name)
+            || !_newIdsByName.TryAdd(record.Name, record.TopicId)
             || _changedTopics.ContainsKey(record.TopicId))
         {
             throw new InvalidDataException(
                 $"The metadata log creates the topic '{record.Name}' with id {record.TopicId} a second time.");
         }
 
-        _changedTopics.Add(record.TopicId, new TopicInProgress(record.Name, []));
+        _changedTopics.Add(record.TopicId, new TopicInProgress(new TopicImage(record.Name, record.TopicId, []), []));
     }
 
     private void Replay(PartitionRecord record)
@@ -264,8 +345,8 @@ public sealed class MetadataDelta(MetadataImage image)
         string name;
         if (image.FindTopic(record.TopicId) is null && _changedTopics.TryGetValue(record.TopicId, out var unapplied))
         {
-            name = unapplied.Name;
-            _newNames.Remove(name);
+            name = unapplied.Topic.Name;
+            _newIdsByName.Remove(name);
         }
         else
         {
@@ -277,6 +358,14 @@ public sealed class MetadataDelta(MetadataImage image)
         _changedTopics.Remove(record.TopicId);
         _configs.Remove(ConfigResource.Topic(name));
         _losses = _losses.RemoveTopic(record.TopicId);
+        _mirrors = MirrorRecords.RemoveTopic(_mirrors, record.TopicId);
+    }
+
+    private void Replay(LogHistoryRecord record)
+    {
+        var (topic, partitions) = GetTopicForUpdate(record.TopicId);
+        var changed = topic with { ContinuedLogId = record.ContinuedLogId, History = HistoryRecords.Read(record) };
+        _changedTopics[record.TopicId] = new TopicInProgress(changed, partitions);
     }
 
     private void Replay(LossRecord record)

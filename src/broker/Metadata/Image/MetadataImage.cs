@@ -1,4 +1,5 @@
 using System.Collections.Immutable;
+using Milena.Model;
 using Milena.Protocol;
 
 namespace Milena.Metadata.Image;
@@ -32,16 +33,22 @@ public sealed record MetadataImage(
 
     public AccessImage Access { get; init; } = AccessImage.Empty;
 
-    /// <summary>The mirrors, parsed from the entries of <see cref="Configs"/> in which they are stored.</summary>
     public MirrorsImage Mirrors { get; init; } = MirrorsImage.Empty;
 
     internal LossesImage Losses { get; init; } = LossesImage.Empty;
+
+    /// <summary>The most recently deleted topics, by name.</summary>
+    internal ImmutableDictionary<string, DeletedTopic> DeletedTopics { get; init; } = [];
+
+    /// <summary>For each fork of a forced recovery, the leader epoch in which the groups' offsets continued.</summary>
+    internal ImmutableSortedDictionary<long, int> OffsetsEpochsByFork { get; init; } =
+        ImmutableSortedDictionary<long, int>.Empty;
 
     public TopicImage? FindTopic(string name) => TopicsByName.GetValueOrDefault(name);
 
     public TopicImage? FindTopic(Guid id) => TopicsById.GetValueOrDefault(id);
 
-    /// <summary>A broker that has not registered a feature, and so runs an earlier version; null if all have.</summary>
+    /// <summary>A broker that has not registered a feature; null if all have.</summary>
     public BrokerRegistration? FindBrokerWithout(string feature) =>
         Brokers.Values.FirstOrDefault(broker => !broker.Supports(feature));
 
@@ -70,9 +77,18 @@ public sealed record MetadataImage(
 /// <summary>A topic and its partitions, which are numbered from 0 without holes.</summary>
 public sealed record TopicImage(string Name, Guid Id, ImmutableArray<PartitionRegistration> Partitions)
 {
+    /// <summary>The log that the topic continues at the same offsets; empty if none is set.</summary>
+    internal Guid ContinuedLogId { get; init; }
+
+    internal LogHistory History { get; init; } = new(Id, Id, TopicForks.None);
+
     public PartitionRegistration? Find(int partition) =>
         partition >= 0 && partition < Partitions.Length ? Partitions[partition] : null;
 }
+
+/// <param name="NextLeaderEpoch">The lowest leader epoch that no deleted topic of this name has used.</param>
+/// <param name="MetadataOffset">The offset of the image before the deletion.</param>
+internal sealed record DeletedTopic(int NextLeaderEpoch, long MetadataOffset);
 
 /// <summary>A partition's replicas, ISR and leader. Ids are broker ids.</summary>
 /// <param name="Leader">The leader, or <see cref="NoLeader"/>.</param>

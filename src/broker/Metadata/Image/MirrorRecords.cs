@@ -1,276 +1,213 @@
 using System.Collections.Immutable;
-using System.Globalization;
 using Milena.Model;
 using Milena.Protocol;
 using Milena.Wire;
-using AllConfigs = System.Collections.Immutable.ImmutableDictionary<
-    Milena.Metadata.Image.ConfigResource, System.Collections.Immutable.ImmutableSortedDictionary<string, string>>;
 
 namespace Milena.Metadata.Image;
 
-/// <summary>
-/// Reads and writes the metadata records of mirrors. Mirrors are stored as settings of synthetic broker resources that
-/// requests cannot address, because nodes of all versions can read such config records.
-/// </summary>
+/// <summary>Converts between a <see cref="MirrorsImage"/> and its records.</summary>
 internal static class MirrorRecords
 {
-    private const string MirrorPrefix = "mirror:";
-    private const string TopicPrefix = "mirrored:";
-    private const string EpochsPrefix = "mirror-epochs:";
-    private const string TruncationsPrefix = "mirror-truncations:";
-    private const string SettingPrefix = "setting.";
-    private const string DeletedPrefix = "deleted.";
-    private const string MarkPrefix = "mark.";
-    private const string LeaderPrefix = "leader.";
-    private const string OffsetsPrefix = "offsets.";
+    public static bool IsMirrorRecord(IMessage record) => record
+        is MirrorRecord or RemoveMirrorRecord or MirrorCopyRecord or MirroredTopicRecord or MirrorEpochsRecord
+        or TruncationRecord;
 
-    /// <summary>Offset lists are split into chunks, because a config value is limited to 32,767 bytes.</summary>
-    private const int OffsetsPerValue = 1000;
-
-    /// <summary>The mirrors after a change of some resources.</summary>
-    public static MirrorsImage Read(
-        MirrorsImage before, IReadOnlyCollection<ConfigResource> changed, AllConfigs configs)
+    /// <summary>The mirrors after a record for which <see cref="IsMirrorRecord"/> holds.</summary>
+    /// <exception cref="InvalidDataException">The record is inconsistent with the image.</exception>
+    public static MirrorsImage Apply(MirrorsImage mirrors, IMessage record) => record switch
     {
-        if (changed.Count == 0)
+        MirrorRecord mirror => SetMirror(mirrors, mirror),
+        RemoveMirrorRecord removed => mirrors with
         {
-            return before;
-        }
+            ByName = mirrors.ByName.Remove(removed.Name),
+            Topics = mirrors.Topics.RemoveRange(mirrors.TopicsOf(removed.Name).Select(topic => topic.Id)),
+        },
+        MirrorCopyRecord copy => SetCopy(mirrors, copy),
+        MirroredTopicRecord topic =>
+            mirrors with { Topics = mirrors.Topics.SetItem(topic.TopicId, ReadTopic(topic, mirrors)) },
+        MirrorEpochsRecord epochs =>
+            mirrors with { FirstEpochs = mirrors.FirstEpochs.SetItem(epochs.TopicId, [.. epochs.FirstEpochs]) },
+        TruncationRecord truncation => SetTruncation(mirrors, truncation),
+        _ => throw new ArgumentException($"{record.GetType().Name} is no record of a mirror."),
+    };
 
-        var mirrors = before.ByName;
-        var topics = before.Topics;
-        var topicsToReload = FindNamesWithPrefix(changed, TopicPrefix).Select(Guid.Parse).ToHashSet();
-        foreach (var name in FindNamesWithPrefix(changed, MirrorPrefix))
+    /// <summary>The mirrors after the removal of a topic.</summary>
+    public static MirrorsImage RemoveTopic(MirrorsImage mirrors, Guid topicId)
+    {
+        var changed = mirrors with
         {
-            var old = mirrors.GetValueOrDefault(name);
-            var mirror = configs.TryGetValue(GetMirrorResource(name), out var values)
-                ? ReadMirror(name, values, old)
-                : null;
-            mirrors = mirror is null ? mirrors.Remove(name) : mirrors.SetItem(name, mirror);
-            if (old?.IsSuspended != mirror?.IsSuspended)
+            Topics = mirrors.Topics.Remove(topicId),
+            FirstEpochs = mirrors.FirstEpochs.Remove(topicId),
+            Truncations = mirrors.Truncations.Remove(topicId),
+        };
+        return changed == mirrors ? mirrors : changed;
+    }
+
+    /// <summary>The records that rebuild the mirrors, in the same order on every node.</summary>
+    public static IEnumerable<IMessage> Of(MirrorsImage mirrors)
+    {
+        var sorted = mirrors.ByName.Values.OrderBy(mirror => mirror.Name, StringComparer.Ordinal).ToList();
+        var copies =
+            from mirror in sorted
+            from copy in mirror.Copies.OrderBy(copy => copy.Key.Kind)
+                .ThenBy(copy => copy.Key.Digest, StringComparer.Ordinal)
+            select CreateCopyRecord(mirror.Name, copy.Key, copy.Value);
+        var epochs =
+            from topic in mirrors.FirstEpochs
+            orderby topic.Key
+            select new MirrorEpochsRecord { TopicId = topic.Key, FirstEpochs = [.. topic.Value] };
+        var truncations =
+            from topic in mirrors.Truncations
+            from order in topic.Value
+            orderby topic.Key, order.Key
+            select CreateTruncationRecord(topic.Key, order.Key, order.Value);
+        var topics = mirrors.Topics.Values.OrderBy(topic => topic.Id).Select(CreateRecord);
+        return [.. sorted.Select(CreateRecord), .. copies, .. topics, .. epochs, .. truncations];
+    }
+
+    /// <summary>The record that stores a mirror without its copies; none if the image has it so.</summary>
+    public static IEnumerable<IMessage> Write(MetadataImage image, MirrorImage mirror) => SkipIfStored(
+        CreateRecord(mirror),
+        image.Mirrors.ByName.TryGetValue(mirror.Name, out var stored) ? CreateRecord(stored) : null);
+
+    /// <summary>The record that stores a topic; none if the image has it so.</summary>
+    public static IEnumerable<IMessage> Write(MetadataImage image, MirroredTopic topic) =>
+        SkipIfStored(CreateRecord(topic), image.Mirrors.Find(topic.Id) is { } stored ? CreateRecord(stored) : null);
+
+    /// <param name="value">Null to forget the key.</param>
+    public static MirrorCopyRecord CreateCopyRecord(string mirror, CopyKey key, CopiedValue? value) => new()
+    {
+        Mirror = mirror,
+        Kind = (sbyte)key.Kind,
+        Key = key.Digest,
+        Digest = value?.Digest,
+        PendingDigest = value?.PendingDigest,
+        Retention = (sbyte)(value?.Retention ?? CopyRetention.Default),
+    };
+
+    public static TruncationRecord CreateTruncationRecord(Guid topicId, int partition, TruncationOrder order) => new()
+    {
+        TopicId = topicId,
+        PartitionIndex = partition,
+        LeaderId = order.LeaderId,
+        LeaderEpoch = order.Truncation.LeaderEpoch,
+        Offset = order.Truncation.Offset,
+        SavedEndOffset = order.Truncation.SavedEndOffset,
+    };
+
+    private static IEnumerable<IMessage> SkipIfStored(IMessage record, IMessage? stored)
+    {
+        var isStored = stored is not null
+            && MessageBuffer.Encode(stored, version: 0).SequenceEqual(MessageBuffer.Encode(record, version: 0));
+        return isStored ? [] : [record];
+    }
+
+    private static MirrorRecord CreateRecord(MirrorImage mirror) => new()
+    {
+        Name = mirror.Name,
+        SourceClusterId = mirror.SourceClusterId,
+        IsPaused = mirror.IsPaused,
+        Owner = mirror.Owner,
+        OwnerProblem = mirror.OwnerProblem,
+        Settings =
+        [
+            .. mirror.Settings.All.Select(
+                setting => new MirrorRecord.Setting { Name = setting.Key, Value = setting.Value }),
+        ],
+        DeletedTopics = [.. mirror.Deleted.Order(StringComparer.Ordinal)],
+        Connectors =
+        [
+            .. mirror.Connectors.OrderBy(connector => connector.Key, StringComparer.Ordinal)
+                .Select(
+                    connector => new MirrorRecord.Connector { Name = connector.Key, State = (sbyte)connector.Value }),
+        ],
+    };
+
+    private static MirroredTopicRecord CreateRecord(MirroredTopic topic) => new()
+    {
+        TopicId = topic.Id,
+        Name = topic.Name,
+        Mirror = topic.Mirror,
+        SourceTopicId = topic.SourceTopicId,
+        State = (sbyte)topic.State,
+        Epoch = topic.Epoch,
+        SinceMs = topic.Since.ToUnixTimeMilliseconds(),
+        IsForced = topic.IsForced,
+        IsPaused = topic.IsPausedItself,
+        Note = topic.Note,
+        SwitchOffsets = [.. topic.SwitchOffsets],
+        Progress = topic.Progress.Encode(),
+    };
+
+    private static MirrorsImage SetMirror(MirrorsImage mirrors, MirrorRecord record)
+    {
+        var old = mirrors.ByName.GetValueOrDefault(record.Name);
+
+        // Settings that have not changed keep their compiled patterns.
+        var settings = new MirrorSettings(
+            record.Settings.ToDictionary(setting => setting.Name, setting => setting.Value));
+        var mirror = new MirrorImage(
+            record.Name,
+            settings.Equals(old?.Settings) ? old.Settings : settings,
+            record.SourceClusterId,
+            record.IsPaused)
+        {
+            Owner = record.Owner,
+            OwnerProblem = record.OwnerProblem,
+            Deleted = record.DeletedTopics.ToImmutableSortedSet(StringComparer.Ordinal),
+            Connectors = record.Connectors.ToImmutableDictionary(
+                connector => connector.Name, connector => (CopiedConnectorState)connector.State),
+            Copies = old?.Copies ?? [],
+        };
+        var topics = mirrors.Topics;
+        if (old?.IsSuspended != mirror.IsSuspended)
+        {
+            foreach (var topic in mirrors.TopicsOf(mirror.Name))
             {
-                // Topics inherit the pause of their mirror.
-                topicsToReload.UnionWith(before.TopicsOf(name).Select(topic => topic.Id));
+                topics = topics.SetItem(topic.Id, topic with { IsPaused = topic.IsPausedItself || mirror.IsSuspended });
             }
         }
 
-        foreach (var id in topicsToReload)
-        {
-            topics = configs.TryGetValue(GetTopicResource(id), out var values)
-                ? topics.SetItem(id, ReadTopic(id, values, mirrors))
-                : topics.Remove(id);
-        }
-
-        var epochs = before.FirstEpochs;
-        foreach (var id in FindNamesWithPrefix(changed, EpochsPrefix).Select(Guid.Parse))
-        {
-            epochs = configs.TryGetValue(GetEpochsResource(id), out var values)
-                ? epochs.SetItem(id, [.. ReadList(values).Select(epoch => (int)epoch)])
-                : epochs.Remove(id);
-        }
-
-        if (mirrors == before.ByName && topics == before.Topics && epochs == before.FirstEpochs)
-        {
-            return before;
-        }
-
-        return new MirrorsImage(mirrors, topics) { FirstEpochs = epochs };
+        return mirrors with { ByName = mirrors.ByName.SetItem(mirror.Name, mirror), Topics = topics };
     }
 
-    public static bool IsMirrorResource(ConfigResource resource) => resource.Type == ConfigResourceType.Broker
-        && Array.Exists(
-            [MirrorPrefix, TopicPrefix, EpochsPrefix, TruncationsPrefix],
-            prefix => resource.Name.StartsWith(prefix, StringComparison.Ordinal));
-
-    /// <summary>
-    /// The records that begin a new leader epoch in each partition, and store it in
-    /// <see cref="MirrorsImage.FirstEpochs"/>.
-    /// </summary>
-    /// <remarks>
-    /// A follower replicates no batch of an epoch before it has learned of that epoch. It therefore always knows
-    /// whether a batch comes from the source cluster's producers or from this cluster's.
-    /// </remarks>
-    /// <param name="minEpoch">
-    /// The leader epoch to which earlier records of the same append have raised the partitions.
-    /// </param>
-    public static IEnumerable<IMessage> BumpLeaderEpochs(MetadataImage image, TopicImage topic, int minEpoch) =>
-    [
-        .. CreateChangeRecords(
-            image,
-            GetEpochsResource(topic.Id),
-            WriteList(topic.Partitions.Select(partition => Math.Max(partition.LeaderEpoch, minEpoch) + 1L))),
-        .. topic.Partitions.Select(
-            (partition, index) =>
-                new PartitionChangeRecord { TopicId = topic.Id, PartitionId = index, Leader = partition.Leader }),
-    ];
-
-    public static IEnumerable<IMessage> RemoveEpochs(MetadataImage image, Guid topicId) =>
-        CreateChangeRecords(image, GetEpochsResource(topicId), []);
-
-    /// <summary>The last truncation that a mirror of this cluster has ordered for a partition.</summary>
-    public static PartitionTruncation? FindTruncation(MetadataImage image, Guid topicId, int partition) =>
-        PartitionTruncation.TryParse(
-            image.ConfigOf(GetTruncationsResource(topicId)).GetValueOrDefault(FormatNumber(partition)));
-
-    /// <summary>Whether a broker led the partition when its last truncation was ordered.</summary>
-    public static bool IsTruncatingLeader(MetadataImage image, Guid topicId, int partition, int brokerId) =>
-        image.ConfigOf(GetTruncationsResource(topicId)).GetValueOrDefault(LeaderPrefix + FormatNumber(partition))
-        == FormatNumber(brokerId);
-
-    public static IMessage[] WriteTruncation(Guid topicId, int partition, PartitionTruncation truncation, int leader)
+    private static MirrorsImage SetCopy(MirrorsImage mirrors, MirrorCopyRecord record)
     {
-        var resource = GetTruncationsResource(topicId);
-        return
-        [
-            CreateConfigRecord(resource, FormatNumber(partition), truncation.ToString()),
-            CreateConfigRecord(resource, LeaderPrefix + FormatNumber(partition), FormatNumber(leader)),
-        ];
+        var mirror = mirrors.ByName.GetValueOrDefault(record.Mirror)
+            ?? throw new InvalidDataException(
+                $"The metadata log speaks of the mirror {record.Mirror}, which does not exist.");
+        var key = new CopyKey((CopyKind)record.Kind, record.Key);
+        var copies = record.Digest is null
+            ? mirror.Copies.Remove(key)
+            : mirror.Copies.SetItem(key, new(record.Digest, record.PendingDigest, (CopyRetention)record.Retention));
+        return mirrors with { ByName = mirrors.ByName.SetItem(mirror.Name, mirror with { Copies = copies }) };
     }
 
-    public static IEnumerable<IMessage> RemoveTruncations(MetadataImage image, Guid topicId) =>
-        CreateChangeRecords(image, GetTruncationsResource(topicId), []);
-
-    /// <summary>
-    /// Creates the record that notes where the topic diverged from its source in a forced cutover. This is stored in
-    /// the topic's own settings, so that it remains after the mirror is deleted.
-    /// </summary>
-    public static IMessage Fork(MetadataImage image, string topic, DateTimeOffset time, IEnumerable<long> startOffsets)
+    private static MirroredTopic ReadTopic(MirroredTopicRecord record, MirrorsImage mirrors)
     {
-        var resource = new ConfigResource(ConfigResourceType.Topic, topic);
-        var forks = TopicForks.Parse(image.ConfigOf(resource).GetValueOrDefault(TopicForks.Setting));
-        return CreateConfigRecord(resource, TopicForks.Setting, forks.Add(time, startOffsets).ToString());
-    }
-
-    /// <summary>The records that store a mirror.</summary>
-    public static IEnumerable<IMessage> Write(MetadataImage image, MirrorImage mirror) =>
-        CreateChangeRecords(image, GetMirrorResource(mirror.Name),
-        [
-            ("cluster", mirror.SourceClusterId),
-            ("paused", FormatFlag(mirror.IsPaused)),
-            .. mirror.Settings.All.Select(setting => (SettingPrefix + setting.Key, (string?)setting.Value)),
-            .. mirror.Deleted.Select(topic => (DeletedPrefix + topic, FormatFlag(isSet: true))),
-            .. mirror.Marks.Select(mark => (MarkPrefix + mark.Key, (string?)mark.Value)),
-        ]);
-
-    /// <summary>
-    /// Creates the record that sets or removes one entry of <see cref="MirrorImage.Marks"/>, without processing the
-    /// other entries, of which there may be thousands.
-    /// </summary>
-    public static IMessage Mark(MirrorImage mirror, string name, string? value) =>
-        CreateConfigRecord(GetMirrorResource(mirror.Name), MarkPrefix + name, value);
-
-    /// <summary>The records that store a topic.</summary>
-    /// <param name="isPaused">Whether the topic itself is paused; null leaves that as it is.</param>
-    public static IEnumerable<IMessage> Write(MetadataImage image, MirroredTopic topic, bool? isPaused = null) =>
-        CreateChangeRecords(image, GetTopicResource(topic.Id),
-        [
-            ("mirror", topic.Mirror),
-            ("name", topic.Name),
-            ("source", topic.SourceTopicId.ToString("N")),
-            ("state", FormatNumber((long)topic.State)),
-            ("epoch", FormatNumber(topic.Epoch)),
-            ("since", FormatNumber(topic.Since.ToUnixTimeMilliseconds())),
-            ("forced", FormatFlag(topic.IsForced)),
-            ("paused", FormatFlag(isPaused ?? image.ConfigOf(GetTopicResource(topic.Id)).ContainsKey("paused"))),
-            ("note", topic.Note),
-            .. WriteList(topic.SwitchOffsets),
-            .. topic.Marks.Select(mark => (MarkPrefix + mark.Key, (string?)mark.Value)),
-        ]);
-
-    public static IEnumerable<IMessage> Remove(MetadataImage image, MirrorImage mirror) =>
-        CreateChangeRecords(image, GetMirrorResource(mirror.Name), []);
-
-    public static IEnumerable<IMessage> Remove(MetadataImage image, MirroredTopic topic) =>
-        CreateChangeRecords(image, GetTopicResource(topic.Id), []);
-
-    private static ConfigResource GetMirrorResource(string name) => new(ConfigResourceType.Broker, MirrorPrefix + name);
-
-    private static ConfigResource GetTopicResource(Guid id) =>
-        new(ConfigResourceType.Broker, TopicPrefix + id.ToString("N"));
-
-    private static ConfigResource GetEpochsResource(Guid id) =>
-        new(ConfigResourceType.Broker, EpochsPrefix + id.ToString("N"));
-
-    private static ConfigResource GetTruncationsResource(Guid id) =>
-        new(ConfigResourceType.Broker, TruncationsPrefix + id.ToString("N"));
-
-    /// <summary>Encodes one number per partition as config entries with comma-separated values.</summary>
-    private static IEnumerable<(string Name, string? Value)> WriteList(IEnumerable<long> numbers) =>
-        numbers.Chunk(OffsetsPerValue)
-            .Select(
-                (chunk, index) => (OffsetsPrefix + FormatNumber(index).PadLeft(6, '0'),
-                    (string?)string.Join(',', chunk.Select(FormatNumber))));
-
-    private static IEnumerable<long> ReadList(ImmutableSortedDictionary<string, string> values) =>
-        GetValuesWithPrefix(values, OffsetsPrefix)
-            .OrderBy(chunk => ParseNumber(chunk.Key))
-            .SelectMany(chunk => chunk.Value.Split(','))
-            .Select(ParseNumber);
-
-    private static IEnumerable<string> FindNamesWithPrefix(IEnumerable<ConfigResource> resources, string prefix) =>
-        from resource in resources
-        where resource.Type == ConfigResourceType.Broker && resource.Name.StartsWith(prefix, StringComparison.Ordinal)
-        select resource.Name[prefix.Length..];
-
-    private static MirrorImage ReadMirror(
-        string name, ImmutableSortedDictionary<string, string> values, MirrorImage? old)
-    {
-        // Settings that have not changed keep their compiled patterns.
-        var settings = new MirrorSettings(GetValuesWithPrefix(values, SettingPrefix));
-        return new MirrorImage(
-            name,
-            settings.Equals(old?.Settings) ? old.Settings : settings,
-            values.GetValueOrDefault("cluster", ""),
-            values.ContainsKey("paused"))
-        {
-            Deleted = GetValuesWithPrefix(values, DeletedPrefix).Keys.ToImmutableSortedSet(StringComparer.Ordinal),
-            Marks = GetValuesWithPrefix(values, MarkPrefix),
-        };
-    }
-
-    /// <remarks>A snapshot may be applied in several steps, so any value may still be missing.</remarks>
-    private static MirroredTopic ReadTopic(
-        Guid id, ImmutableSortedDictionary<string, string> values, ImmutableDictionary<string, MirrorImage> mirrors)
-    {
-        var mirror = values.GetValueOrDefault("mirror", "");
+        var isPaused = record.IsPaused || mirrors.ByName.GetValueOrDefault(record.Mirror) is { IsSuspended: true };
         return new MirroredTopic(
-            id,
-            mirror,
-            values.TryGetValue("source", out var source) ? Guid.Parse(source) : Guid.Empty,
-            (MirrorState)ParseNumber(values.GetValueOrDefault("state", "0")),
-            (int)ParseNumber(values.GetValueOrDefault("epoch", "0")),
-            values.ContainsKey("forced"),
-            values.ContainsKey("paused") || mirrors.GetValueOrDefault(mirror) is { IsSuspended: true })
+            record.TopicId,
+            record.Mirror,
+            record.SourceTopicId,
+            (MirrorState)record.State,
+            record.Epoch,
+            record.IsForced,
+            isPaused)
         {
-            Name = values.GetValueOrDefault("name", ""),
-            Since = DateTimeOffset.FromUnixTimeMilliseconds(ParseNumber(values.GetValueOrDefault("since", "0"))),
-            Note = values.GetValueOrDefault("note"),
-            SwitchOffsets = [.. ReadList(values)],
-            Marks = GetValuesWithPrefix(values, MarkPrefix),
+            Name = record.Name,
+            Since = DateTimeOffset.FromUnixTimeMilliseconds(record.SinceMs),
+            IsPausedItself = record.IsPaused,
+            Note = record.Note,
+            SwitchOffsets = [.. record.SwitchOffsets],
+            Progress = MirrorTopicProgress.Decode(record.Progress),
         };
     }
 
-    private static ImmutableDictionary<string, string> GetValuesWithPrefix(
-        ImmutableSortedDictionary<string, string> values, string prefix) =>
-        values.Where(value => value.Key.StartsWith(prefix, StringComparison.Ordinal))
-            .ToImmutableDictionary(value => value.Key[prefix.Length..], value => value.Value);
-
-    private static IEnumerable<IMessage> CreateChangeRecords(
-        MetadataImage image, ConfigResource resource, IEnumerable<(string Name, string? Value)> values)
+    private static MirrorsImage SetTruncation(MirrorsImage mirrors, TruncationRecord record)
     {
-        var stored = image.ConfigOf(resource);
-        var wanted = values.ToDictionary(value => value.Name, value => value.Value);
-        return
-            from name in wanted.Keys.Union(stored.Keys).Order(StringComparer.Ordinal)
-            where wanted.GetValueOrDefault(name) != stored.GetValueOrDefault(name)
-            select CreateConfigRecord(resource, name, wanted.GetValueOrDefault(name));
+        var order = new TruncationOrder(new(record.LeaderEpoch, record.Offset, record.SavedEndOffset), record.LeaderId);
+        var orders = mirrors.Truncations.GetValueOrDefault(record.TopicId, []).SetItem(record.PartitionIndex, order);
+        return mirrors with { Truncations = mirrors.Truncations.SetItem(record.TopicId, orders) };
     }
-
-    private static ConfigRecord CreateConfigRecord(ConfigResource resource, string name, string? value) =>
-        new() { ResourceType = (sbyte)resource.Type, ResourceName = resource.Name, Name = name, Value = value };
-
-    private static string? FormatFlag(bool isSet) => isSet ? "true" : null;
-
-    private static string FormatNumber(long number) => number.ToString(CultureInfo.InvariantCulture);
-
-    private static long ParseNumber(string text) => long.Parse(text, CultureInfo.InvariantCulture);
 }

@@ -1,4 +1,6 @@
 using System.Collections.Immutable;
+using Milena.Model;
+using Milena.Protocol;
 using Milena.Wire;
 
 namespace Milena.Metadata.Image;
@@ -23,8 +25,11 @@ public sealed record MirrorsImage(
     /// </summary>
     public ImmutableDictionary<Guid, ImmutableArray<int>> FirstEpochs { get; init; } = [];
 
-    /// <summary>Whether a config resource stores mirror state rather than the settings of a real broker.</summary>
-    public static bool IsStoredIn(ConfigResource resource) => MirrorRecords.IsMirrorResource(resource);
+    /// <summary>The last truncation that a mirror of this cluster has ordered, by topic id and partition.</summary>
+    internal ImmutableDictionary<Guid, ImmutableDictionary<int, TruncationOrder>> Truncations { get; init; } = [];
+
+    internal TruncationOrder? FindTruncation(Guid topicId, int partition) =>
+        Truncations.GetValueOrDefault(topicId)?.GetValueOrDefault(partition);
 
     /// <returns>0 for a partition that has had no cutover or failback.</returns>
     public int FirstEpochOf(Guid topicId, int partition) =>
@@ -50,16 +55,11 @@ public sealed record MirrorsImage(
 
 public sealed record MirrorImage(string Name, MirrorSettings Settings, string SourceClusterId, bool IsPaused)
 {
-    /// <summary>
-    /// The setting with the user who last started or changed the mirror. Only a broker with an authorizer writes it.
-    /// </summary>
-    public const string OwnerSetting = "owner";
-
-    /// <summary>The key of <see cref="OwnerProblem"/> in <see cref="Marks"/>.</summary>
-    public const string OwnerProblemMark = "owner-problem";
+    /// <summary>The user who last started or changed the mirror. Only a broker with an authorizer names one.</summary>
+    public string? Owner { get; init; }
 
     /// <summary>Why the mirror waits for an owner who may run it; null if it has one.</summary>
-    public string? OwnerProblem => Marks.GetValueOrDefault(OwnerProblemMark);
+    public string? OwnerProblem { get; init; }
 
     /// <summary>Whether the mirror copies nothing, because it is paused or waits for an owner.</summary>
     public bool IsSuspended => IsPaused || OwnerProblem is not null;
@@ -67,9 +67,15 @@ public sealed record MirrorImage(string Name, MirrorSettings Settings, string So
     /// <summary>The mirrored topics that were deleted in this cluster. The mirror does not create them again.</summary>
     public ImmutableSortedSet<string> Deleted { get; init; } = [];
 
-    /// <summary>Key-value pairs in which the mirror's supervisor keeps state that must survive its restart.</summary>
-    public ImmutableDictionary<string, string> Marks { get; init; } = [];
+    /// <summary>The connectors that the mirror has created, by name.</summary>
+    internal ImmutableDictionary<string, CopiedConnectorState> Connectors { get; init; } = [];
+
+    /// <summary>The ACLs, quotas, users and settings that the mirror has copied.</summary>
+    internal ImmutableDictionary<CopyKey, CopiedValue> Copies { get; init; } = [];
 }
+
+/// <param name="LeaderId">The broker that led the partition when the truncation was ordered.</param>
+internal sealed record TruncationOrder(PartitionTruncation Truncation, int LeaderId);
 
 /// <param name="SourceTopicId">Empty if the source has no topic ids.</param>
 /// <param name="Epoch">Grows by one with each change of <paramref name="State"/>.</param>
@@ -89,8 +95,10 @@ public sealed record MirroredTopic(
     /// <summary>The end offsets at the last cutover, by partition.</summary>
     public ImmutableArray<long> SwitchOffsets { get; init; } = [];
 
-    /// <summary>Key-value pairs in which the mirror's supervisor keeps state that must survive its restart.</summary>
-    public ImmutableDictionary<string, string> Marks { get; init; } = [];
+    /// <summary>Whether the topic stays paused when its mirror runs.</summary>
+    public bool IsPausedItself { get; init; }
+
+    public MirrorTopicProgress Progress { get; init; } = new();
 
     public bool IsReadOnly => State is not (MirrorState.Switched or MirrorState.Returning);
 

@@ -82,6 +82,15 @@ public static class MetadataRecords
         NoOpRecord.ApiKey when NoOpRecord.TryRead(ref reader, version, out var read) => read,
         LossRecord.ApiKey when LossRecord.TryRead(ref reader, version, out var read) => read,
         RemoveLossRecord.ApiKey when RemoveLossRecord.TryRead(ref reader, version, out var read) => read,
+        MirrorRecord.ApiKey when MirrorRecord.TryRead(ref reader, version, out var read) => read,
+        RemoveMirrorRecord.ApiKey when RemoveMirrorRecord.TryRead(ref reader, version, out var read) => read,
+        MirrorCopyRecord.ApiKey when MirrorCopyRecord.TryRead(ref reader, version, out var read) => read,
+        MirroredTopicRecord.ApiKey when MirroredTopicRecord.TryRead(ref reader, version, out var read) => read,
+        MirrorEpochsRecord.ApiKey when MirrorEpochsRecord.TryRead(ref reader, version, out var read) => read,
+        TruncationRecord.ApiKey when TruncationRecord.TryRead(ref reader, version, out var read) => read,
+        LogHistoryRecord.ApiKey when LogHistoryRecord.TryRead(ref reader, version, out var read) => read,
+        DeletedTopicRecord.ApiKey when DeletedTopicRecord.TryRead(ref reader, version, out var read) => read,
+        RecoveryForkRecord.ApiKey when RecoveryForkRecord.TryRead(ref reader, version, out var read) => read,
         _ => null,
     };
 
@@ -110,6 +119,15 @@ public static class MetadataRecords
         NoOpRecord => (NoOpRecord.ApiKey, NoOpRecord.HighestVersion),
         LossRecord => (LossRecord.ApiKey, LossRecord.HighestVersion),
         RemoveLossRecord => (RemoveLossRecord.ApiKey, RemoveLossRecord.HighestVersion),
+        MirrorRecord => (MirrorRecord.ApiKey, MirrorRecord.HighestVersion),
+        RemoveMirrorRecord => (RemoveMirrorRecord.ApiKey, RemoveMirrorRecord.HighestVersion),
+        MirrorCopyRecord => (MirrorCopyRecord.ApiKey, MirrorCopyRecord.HighestVersion),
+        MirroredTopicRecord => (MirroredTopicRecord.ApiKey, MirroredTopicRecord.HighestVersion),
+        MirrorEpochsRecord => (MirrorEpochsRecord.ApiKey, MirrorEpochsRecord.HighestVersion),
+        TruncationRecord => (TruncationRecord.ApiKey, TruncationRecord.HighestVersion),
+        LogHistoryRecord => (LogHistoryRecord.ApiKey, LogHistoryRecord.HighestVersion),
+        DeletedTopicRecord => (DeletedTopicRecord.ApiKey, DeletedTopicRecord.HighestVersion),
+        RecoveryForkRecord => (RecoveryForkRecord.ApiKey, RecoveryForkRecord.HighestVersion),
         _ => throw new ArgumentException($"{record.GetType().Name} is no metadata record."),
     };
 }

@@ -51,6 +51,8 @@ public sealed class LogOutline
     /// </summary>
     public VoterSet Voters => _voterSets is [.., var last] ? last.Voters : _configured;
 
+    public LogLineage Lineage => new(Voters.RecoveryEpoch, LastEpoch);
+
     /// <summary>
     /// The offset of the record that declares <see cref="Voters"/>, or the last offset of the snapshot that does; -1
     /// for the configured set.

@@ -178,8 +178,7 @@ public sealed class QuorumLog : IDisposable
     /// <summary>Durably stores the election state. May run concurrently with <see cref="WriteExtent"/>.</summary>
     public void WriteElectionState(ElectionState state) => WriteReportingDiskErrors(() =>
     {
-        // Write the checkpoint first. Then quorum-state can be newer than the checkpoint only if an older broker
-        // version, which writes no checkpoints, has run.
+        // Write the checkpoint first. Then quorum-state can be newer than the checkpoint only if that is damaged.
         lock (_checkpointLock)
         {
             if (_checkpoint is { } checkpoint

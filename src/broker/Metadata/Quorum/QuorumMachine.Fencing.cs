@@ -1,3 +1,4 @@
+using Milena.Metadata.Migrations;
 using Milena.Model;
 using Milena.Protocol;
 
@@ -5,8 +6,8 @@ namespace Milena.Metadata.Quorum;
 
 /// <summary>Keeps the replicas that a forced recovery has left out apart from the recovered quorum.</summary>
 /// <remarks>
-/// A rejection names no epoch. Version 0.4.0 ignores it, but would adopt an epoch, and could then win the next one
-/// with the votes of other former members.
+/// Each request names the <see cref="LogLineage"/> of its sender. A rejection names no epoch, so that a former member
+/// has none to adopt.
 /// </remarks>
 public sealed partial class QuorumMachine
 {
@@ -16,23 +17,30 @@ public sealed partial class QuorumMachine
     /// <exception cref="FormerMemberException">This replica is the former member.</exception>
     private IResponseMessage? CheckSenderLog(IRequestMessage request)
     {
-        if (FindSenderLogEpoch(request) is not { } epoch)
+        if (FindSenderLineage(request) is not { } sender)
         {
             return null;
         }
 
-        RequireNoRecoveryBefore(epoch);
-        return RecoveryEpochs.AreSeparated(epoch, _log.LastEpoch) ? CreateFormerMemberResponse(request) : null;
+        if (_log.Lineage.IsLeftOutBy(sender))
+        {
+            throw new FormerMemberException();
+        }
+
+        return sender.IsLeftOutBy(_log.Lineage) ? CreateFormerMemberResponse(request) : null;
     }
 
-    private int? FindSenderLogEpoch(IRequestMessage request) => request switch
+    private LogLineage? FindSenderLineage(IRequestMessage request) => request switch
     {
-        VoteRequest vote when vote.ClusterId == _self.ClusterId => QuorumMessages.Partition(vote)?.LastOffsetEpoch,
-        FetchRequest fetch when fetch.ClusterId == _self.ClusterId => QuorumMessages.Partition(fetch)?.LastFetchedEpoch,
-        EndQuorumEpochRequest end when end.ClusterId == _self.ClusterId => QuorumMessages.Partition(end)?.LeaderEpoch,
+        VoteRequest vote when vote.ClusterId == _self.ClusterId && QuorumMessages.Partition(vote) is { } log =>
+            new(vote.RecoveryEpoch, log.LastOffsetEpoch),
+        FetchRequest fetch when fetch.ClusterId == _self.ClusterId && QuorumMessages.Partition(fetch) is { } log =>
+            new(fetch.RecoveryEpoch, log.LastFetchedEpoch),
+        EndQuorumEpochRequest end when end.ClusterId == _self.ClusterId && QuorumMessages.Partition(end) is { } log =>
+            new(end.RecoveryEpoch, log.LeaderEpoch),
         BeginQuorumEpochRequest begin
-            when begin.ClusterId == _self.ClusterId && QuorumMessages.Partition(begin) is { } partition =>
-            QuorumProbe.ReadLogEpoch(partition),
+            when begin.ClusterId == _self.ClusterId && QuorumMessages.Partition(begin) is { } log =>
+            new(begin.RecoveryEpoch, QuorumProbe.ReadLogEpoch(log)),
         _ => null,
     };
 
@@ -44,9 +52,10 @@ public sealed partial class QuorumMachine
         _ => new BeginQuorumEpochResponse { ErrorCode = FormerMember },
     };
 
+    /// <summary>Guards the epochs of responses, which a replica with an empty log may have passed on.</summary>
     private void RequireNoRecoveryBefore(int epoch)
     {
-        if (RecoveryEpochs.AreSeparated(_log.LastEpoch, epoch))
+        if (UnrecordedRecoveries.LiesBetween(_log.LastEpoch, epoch))
         {
             throw new FormerMemberException();
         }

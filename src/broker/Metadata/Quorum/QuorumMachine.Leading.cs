@@ -157,7 +157,8 @@ public sealed partial class QuorumMachine
                 SendRequest(
                     replica.Begin,
                     AddressOf(voter),
-                    QuorumMessages.Begin(_self.ClusterId, _self.Key.Id, voter.Key, Epoch, _self.Endpoints));
+                    QuorumMessages.Begin(
+                        _self.ClusterId, _self.Key.Id, voter.Key, Epoch, _log.Voters.RecoveryEpoch, _self.Endpoints));
             }
         }
 
@@ -461,7 +462,8 @@ public sealed partial class QuorumMachine
             SendRequest(
                 slot,
                 AddressOf(voter),
-                QuorumMessages.End(_self.ClusterId, _self.Key.Id, Epoch, successors, _self.Endpoints));
+                QuorumMessages.End(
+                    _self.ClusterId, _self.Key.Id, Epoch, _log.Voters.RecoveryEpoch, successors, _self.Endpoints));
         }
     }
 

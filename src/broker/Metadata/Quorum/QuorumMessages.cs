@@ -52,6 +52,7 @@ internal static class QuorumMessages
         {
             ClusterId = clusterId,
             VoterId = voter.Id,
+            RecoveryEpoch = log.Voters.RecoveryEpoch,
             Topics = [new()
         {
             TopicName = Topic,
@@ -69,9 +70,15 @@ internal static class QuorumMessages
         };
 
     public static BeginQuorumEpochRequest Begin(
-        string clusterId, int leader, ReplicaKey voter, int epoch, ImmutableArray<QuorumEndpoint> endpoints) => new()
+        string clusterId,
+        int leader,
+        ReplicaKey voter,
+        int epoch,
+        int recoveryEpoch,
+        ImmutableArray<QuorumEndpoint> endpoints) => new()
         {
             ClusterId = clusterId,
+            RecoveryEpoch = recoveryEpoch,
             VoterId = voter.Id,
             Topics = [new()
             {
@@ -91,10 +98,12 @@ internal static class QuorumMessages
         string clusterId,
         int leader,
         int epoch,
+        int recoveryEpoch,
         IEnumerable<ReplicaKey> successors,
         ImmutableArray<QuorumEndpoint> endpoints) => new()
         {
             ClusterId = clusterId,
+            RecoveryEpoch = recoveryEpoch,
             Topics = [new()
             {
                 TopicName = Topic,
@@ -145,6 +154,7 @@ internal static class QuorumMessages
             {
                 ClusterId = clusterId,
                 ReplicaState = new() { ReplicaId = self.Id },
+                RecoveryEpoch = log.Voters.RecoveryEpoch,
                 MaxWaitMs = settings.FetchMaxWaitMs,
                 MaxBytes = log.FlushedOffset == log.EndOffset ? settings.FetchMaxBytes : 1,
                 Topics = [new()

@@ -12,17 +12,14 @@ public enum ProbeResult
 
     /// <summary>A node of this cluster with another id or directory, for example after a disk was replaced.</summary>
     OtherReplica,
-
-    /// <summary>A replica that a recovery has left out, and whose version does not stop by itself.</summary>
-    FormerMember,
 }
 
 /// <summary>
 /// A request that changes no election. It asks which replica is at an address, and tells it the sender's cluster,
-/// address and last log epoch.
+/// address and <see cref="LogLineage"/>.
 /// </summary>
 /// <remarks>
-/// It is a BeginQuorumEpoch whose epoch is the complement of the log's, and so negative. Every version checks the
+/// It is a BeginQuorumEpoch whose epoch is the complement of the log's, and so negative. The receiver checks the
 /// cluster and the addressee of that request, and then rejects it as outdated.
 /// </remarks>
 public static class QuorumProbe
@@ -30,11 +27,10 @@ public static class QuorumProbe
     /// <param name="addressee">An id of -1 or an empty directory id matches any.</param>
     /// <param name="senderId">-1 unless the sender is a voter.</param>
     public static BeginQuorumEpochRequest CreateRequest(
-        string clusterId, ReplicaKey addressee, int senderId, IEnumerable<QuorumEndpoint> sender, int logEpoch) =>
-        QuorumMessages.Begin(clusterId, senderId, addressee, ~logEpoch, [.. sender]);
+        string clusterId, ReplicaKey addressee, int senderId, IEnumerable<QuorumEndpoint> sender, LogLineage log) =>
+        QuorumMessages.Begin(clusterId, senderId, addressee, ~log.LastEpoch, log.RecoveryEpoch, [.. sender]);
 
-    /// <param name="logEpoch">As in the request.</param>
-    public static ProbeResult ReadResult(IResponseMessage? response, int logEpoch)
+    public static ProbeResult ReadResult(IResponseMessage? response)
     {
         if (response is not BeginQuorumEpochResponse begin)
         {
@@ -46,12 +42,9 @@ public static class QuorumProbe
             return ProbeResult.OtherCluster;
         }
 
-        return QuorumMessages.Partition(begin) switch
-        {
-            { ErrorCode: ErrorCode.InvalidVoterKey } => ProbeResult.OtherReplica,
-            { LeaderEpoch: var epoch } when RecoveryEpochs.AreSeparated(epoch, logEpoch) => ProbeResult.FormerMember,
-            _ => ProbeResult.Responds,
-        };
+        return QuorumMessages.Partition(begin)?.ErrorCode == ErrorCode.InvalidVoterKey
+            ? ProbeResult.OtherReplica
+            : ProbeResult.Responds;
     }
 
     internal static bool IsProbe(BeginQuorumEpochRequest.PartitionData request) => request.LeaderEpoch < 0;

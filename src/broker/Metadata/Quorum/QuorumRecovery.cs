@@ -1,3 +1,4 @@
+using Milena.Metadata.Migrations;
 using Milena.Metadata.Snapshots;
 using Milena.Storage;
 
@@ -28,8 +29,7 @@ internal sealed class QuorumRecovery(string folder, QuorumCheckpointFile checkpo
     /// </exception>
     public void Run()
     {
-        // Without a checkpoint the directory is new, or from a version without checkpoints, or an operator has accepted
-        // a loss.
+        // Without a checkpoint there is nothing to compare, as in a new directory or after an accepted loss.
         if (checkpointFile.Exists)
         {
             CompareWithCheckpoint();
@@ -53,8 +53,8 @@ internal sealed class QuorumRecovery(string folder, QuorumCheckpointFile checkpo
         }
 
         var election = RestoreElection(checkpoint.Election);
-        // A later epoch in quorum-state means that a version without checkpoints ran meanwhile, which may have replaced
-        // uncommitted records.
+        // A later epoch in quorum-state means that the checkpoint is outdated, as when its newer slot is damaged.
+        // Uncommitted records may have been replaced since.
         var isCurrent = election.Epoch == checkpoint.Election.Epoch;
         var segments = SegmentScan.OfFolder(
             _disk, folder, header => isCurrent && checkpoint.Log.EpochAt(header.BaseOffset) is { } epoch
@@ -104,7 +104,7 @@ internal sealed class QuorumRecovery(string folder, QuorumCheckpointFile checkpo
         var file = new QuorumStateFile(_disk, folder);
 
         // The file has no checksum. A damaged epoch that looks like a recovery would fence the other replicas.
-        if (file.TryRead() is { } stored && !RecoveryEpochs.AreSeparated(checkpointed.Epoch, stored.Epoch))
+        if (file.TryRead() is { } stored && !UnrecordedRecoveries.LiesBetween(checkpointed.Epoch, stored.Epoch))
         {
             var keepsVote = stored.Epoch == checkpointed.Epoch
                 && (checkpointed.Voted is null || checkpointed.Voted == stored.Voted);

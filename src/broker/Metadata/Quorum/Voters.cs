@@ -36,9 +36,18 @@ public sealed class VoterSet
 
     private readonly ImmutableSortedDictionary<int, Voter> _voters;
 
-    private VoterSet(ImmutableSortedDictionary<int, Voter> voters) => _voters = voters;
+    private VoterSet(ImmutableSortedDictionary<int, Voter> voters, int recoveryEpoch = 0)
+    {
+        _voters = voters;
+        RecoveryEpoch = recoveryEpoch;
+    }
 
     public static VoterSet Empty { get; } = new(ImmutableSortedDictionary<int, Voter>.Empty);
+
+    /// <summary>
+    /// The epoch that the last forced recovery began; 0 if there was none. Every later voter set inherits it.
+    /// </summary>
+    public int RecoveryEpoch { get; }
 
     public IEnumerable<Voter> All => _voters.Values;
 
@@ -65,19 +74,22 @@ public sealed class VoterSet
             voters.Add(voter.VoterId, new Voter(new ReplicaKey(voter.VoterId, voter.VoterDirectoryId), [.. endpoints]));
         }
 
-        return new VoterSet(voters.ToImmutable());
+        return new VoterSet(voters.ToImmutable(), record.RecoveryEpoch);
     }
 
     public bool Contains(ReplicaKey key) => Find(key.Id) is { } voter && voter.Key == key;
 
     public Voter? Find(int id) => _voters.GetValueOrDefault(id);
 
-    public VoterSet With(Voter voter) => new(_voters.SetItem(voter.Key.Id, voter));
+    public VoterSet With(Voter voter) => new(_voters.SetItem(voter.Key.Id, voter), RecoveryEpoch);
 
-    public VoterSet Without(int id) => new(_voters.Remove(id));
+    public VoterSet Without(int id) => new(_voters.Remove(id), RecoveryEpoch);
+
+    public VoterSet WithRecoveryEpoch(int epoch) => new(_voters, epoch);
 
     public VotersRecord ToRecord() => new()
     {
+        RecoveryEpoch = RecoveryEpoch,
         Voters = [.. All.Select(voter => new VotersRecord.Voter
         {
             VoterId = voter.Key.Id,

@@ -1,12 +1,13 @@
 using System.Collections.Immutable;
 using Milena.Metadata.Image;
+using Milena.Metadata.Migrations;
 using Milena.Protocol;
 
 namespace Milena.Metadata.Snapshots;
 
 /// <summary>
 /// Converts an image to the metadata records that rebuild it, in Kafka's order: features, brokers, topics, configs,
-/// producer ids, users and ACLs. The losses come last.
+/// producer ids, users and ACLs. Milena's own records come last.
 /// </summary>
 /// <remarks>
 /// The same image gives the same records on every node, so that two snapshots of it are the same bytes.
@@ -15,7 +16,10 @@ public static class ImageRecords
 {
     private const int NoBroker = -1;
 
-    public static IEnumerable<IMessage> Of(MetadataImage image)
+    public static IEnumerable<IMessage> Of(MetadataImage image) =>
+        StateAsSettings.ForSnapshot(image, ListRecords(image));
+
+    private static IEnumerable<IMessage> ListRecords(MetadataImage image)
     {
         foreach (var (name, level) in image.Features)
         {
@@ -57,10 +61,31 @@ public static class ImageRecords
             yield return record;
         }
 
-        foreach (var loss in image.Losses.All)
+        foreach (var record in CreateOwnRecords(image))
         {
-            yield return loss.ToRecord();
+            yield return record;
         }
+    }
+
+    private static IEnumerable<IMessage> CreateOwnRecords(MetadataImage image)
+    {
+        var histories =
+            from topic in image.TopicsById.Values
+            where topic.ContinuedLogId != Guid.Empty || !topic.History.Forks.All.IsEmpty
+            orderby topic.Id
+            select HistoryRecords.Create(topic.Id, topic.ContinuedLogId, topic.History.Forks);
+        var deletedTopics =
+            from topic in image.DeletedTopics.OrderBy(topic => topic.Key, StringComparer.Ordinal)
+            select new DeletedTopicRecord
+            {
+                Name = topic.Key,
+                NextLeaderEpoch = topic.Value.NextLeaderEpoch,
+                MetadataOffset = topic.Value.MetadataOffset,
+            };
+        var recoveryForks = image.OffsetsEpochsByFork.Select(
+            fork => new RecoveryForkRecord { ForkId = fork.Key, OffsetsLeaderEpoch = fork.Value });
+        var losses = image.Losses.All.Select(loss => loss.ToRecord());
+        return [.. histories, .. deletedTopics, .. recoveryForks, .. MirrorRecords.Of(image.Mirrors), .. losses];
     }
 
     private static IEnumerable<ConfigRecord> CreateConfigRecords(MetadataImage image) =>

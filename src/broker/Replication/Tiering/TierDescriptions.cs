@@ -1,4 +1,5 @@
 using System.Collections.Concurrent;
+using Milena.Metadata.Configs;
 using Milena.Metadata.Image;
 using Milena.Tier;
 
@@ -17,7 +18,7 @@ internal sealed class TierDescriptions(ITierStore store, MetadataStore metadata)
             return;
         }
 
-        var settings = image.ConfigOf(new(ConfigResourceType.Topic, topic.Name)).ToDictionary();
+        var settings = HistorySettings.AddTo(image, ConfigResource.Topic(topic.Name)).ToDictionary();
         var first = topic.Partitions[0];
         var description = new TierTopic(
             topicId,

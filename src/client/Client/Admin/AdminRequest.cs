@@ -51,6 +51,10 @@ internal sealed class AdminRequest<TKey, TValue>(
         return (await connection.AskAsync<T>(key, request, timeout, cancellation).ConfigureAwait(false)).Message;
     }
 
+    /// <summary>Runs requests that change nothing, and that callers outside an admin call make too.</summary>
+    public Task<T> ReadAsync<T>(Func<IBrokerConnection, TimeSpan, CancellationToken, Task<T>> read) =>
+        read(connection, timeout, cancellation);
+
     /// <summary>Records the result for one entity.</summary>
     /// <param name="value">Ignored if there is an error.</param>
     public void SetResult(TKey key, ErrorCode code, string? message, TValue value)

@@ -1,11 +1,13 @@
+using Milena.Client.Migrations;
 using Milena.Model;
 using Milena.Protocol;
+using Milena.Wire;
 
 namespace Milena.Client;
 
 /// <summary>
-/// Reads the <see cref="LogHistory"/> of topics. It needs only the permission Describe, which Read and Write imply. On
-/// Kafka, a history consists of the topic id.
+/// Reads and extends the <see cref="LogHistory"/> of topics. Reading needs only the permission Describe, which Read and
+/// Write imply. On Kafka, a history consists of the topic id.
 /// </summary>
 internal static class LogHistoryAdministration
 {
@@ -40,20 +42,58 @@ internal static class LogHistoryAdministration
                 return batches.Select(batch => batch with { Use = ConnectionUse.Calls });
             }
         }
+
+        /// <summary>Adds the forks that a topic lacks. It needs the permission AlterConfigs.</summary>
+        /// <param name="forks">All that the topic is to have.</param>
+        /// <exception cref="ClientException">The cluster refuses, as Kafka does.</exception>
+        public async Task AddForksAsync(string topic, TopicForks forks, CancellationToken cancellation)
+        {
+            var message = new AddForksRequest { Topic = topic };
+            message.Forks.AddRange(
+                forks.All.Select(
+                    fork => new AddForksRequest.Fork { Id = fork.Id, StartOffsets = [.. fork.StartOffsets] }));
+            var results = await admin.Calls.ForEachAsync<string, bool>(
+                "add forks to",
+                [topic],
+                admin.Calls.Routes.Any,
+                async request =>
+                {
+                    var response = request.VersionOf(ApiKey.AddForks) < 0
+                        ? new AddForksResponse { ErrorCode = ErrorCode.UnsupportedVersion }
+                        : await request.RequestAsync(message).ConfigureAwait(false);
+                    var isSupported = response.ErrorCode != ErrorCode.UnsupportedVersion;
+                    var error = isSupported ? response.ErrorCode : ErrorCode.None;
+                    request.SetResult(topic, error, response.ErrorMessage, isSupported);
+                },
+                cancellation).ConfigureAwait(false);
+            if (!results[topic])
+            {
+                await HistoryInSettings.WriteForksAsync(admin, topic, forks, cancellation).ConfigureAwait(false);
+            }
+        }
     }
 
-    public static DescribeConfigsRequest CreateSettingRequest(IEnumerable<string> topics, string setting) => new()
+    /// <summary>Asks the broker of one connection.</summary>
+    public static async Task<List<DescribedHistory>> ReadAsync(
+        IBrokerConnection connection, List<string> topics, TimeSpan timeout, CancellationToken cancellation)
     {
-        Resources =
-        [
-            .. topics.Select(topic => new DescribeConfigsRequest.DescribeConfigsResource
-            {
-                ResourceType = (sbyte)ConfigResourceType.Topic,
-                ResourceName = topic,
-                ConfigurationKeys = [setting],
-            }),
-        ],
-    };
+        if (!Serves(connection, ApiKey.DescribeLogHistories))
+        {
+            var ids = await ReadTopicIdsAsync(connection, topics, timeout, cancellation).ConfigureAwait(false);
+            return Serves(connection, ApiKey.DescribeMirrors)
+                ? await HistoryInSettings.ReadAsync(connection, ids, timeout, cancellation).ConfigureAwait(false)
+                : ids;
+        }
+
+        using var response = await connection.AskAsync<DescribeLogHistoriesResponse>(
+            ApiKey.DescribeLogHistories, new DescribeLogHistoriesRequest { Topics = topics }, timeout, cancellation)
+            .ConfigureAwait(false);
+        return response.Message.Topics.ConvertAll(topic =>
+        {
+            var forks = TopicForks.Of(topic.Forks.Select(fork => new TopicFork(fork.Id, [.. fork.StartOffsets])));
+            return new DescribedHistory(topic.Name, topic.ErrorCode, new(topic.TopicId, topic.LogId, forks));
+        });
+    }
 
     private static async Task ReadHistoriesAsync<TKey>(
         AdminRequest<TKey, LogHistory> request, Func<TKey, string> topicOf)
@@ -61,47 +101,47 @@ internal static class LogHistoryAdministration
     {
         var keysByTopic = request.Keys.ToLookup(topicOf);
         var names = keysByTopic.Select(keys => keys.Key).ToList();
-        var metadata = await request.RequestAsync(new MetadataRequest
+        var topics = await request.ReadAsync(
+            (connection, timeout, token) => ReadAsync(connection, names, timeout, token))
+            .ConfigureAwait(false);
+        foreach (var topic in topics)
         {
-            Topics = [.. names.Select(name => new MetadataRequest.MetadataRequestTopic { Name = name })],
-            AllowAutoTopicCreation = false,
-        }).ConfigureAwait(false);
-
-        // Brokers grant these settings without DescribeConfigs only if a request names a single one.
-        var logIds = await ReadSettingAsync(request, names, LogHistory.IdSetting).ConfigureAwait(false);
-        var forks = await ReadSettingAsync(request, names, TopicForks.Setting).ConfigureAwait(false);
-        foreach (var topic in metadata.Topics)
-        {
-            var name = topic.Name!;
-            var logId = logIds.GetValueOrDefault(name);
-            var topicForks = forks.GetValueOrDefault(name);
-            ErrorCode[] errors = [topic.ErrorCode, logId.Error, topicForks.Error];
-            var error = errors.FirstOrDefault(code => code != ErrorCode.None);
-            var history = LogHistory.Parse(topic.TopicId, logId.Value, topicForks.Value);
-            foreach (var key in keysByTopic[name])
+            foreach (var key in keysByTopic[topic.Name])
             {
-                request.SetResult(key, error, message: null, history);
+                request.SetResult(key, topic.Error, message: null, topic.History);
             }
         }
     }
 
-    /// <returns>The setting by topic; nothing from a broker that does not know the setting.</returns>
-    private static async Task<Dictionary<string, (ErrorCode Error, string? Value)>> ReadSettingAsync<TKey>(
-        AdminRequest<TKey, LogHistory> request, List<string> topics, string setting)
-        where TKey : notnull
+    private static async Task<List<DescribedHistory>> ReadTopicIdsAsync(
+        IBrokerConnection connection, List<string> topics, TimeSpan timeout, CancellationToken cancellation)
     {
-        if (request.VersionOf(ApiKey.DescribeMirrors) < 0)
+        var request = new MetadataRequest
         {
-            return [];
+            Topics = topics.ConvertAll(name => new MetadataRequest.MetadataRequestTopic { Name = name }),
+            AllowAutoTopicCreation = false,
+        };
+        using var response = await connection.AskAsync<MetadataResponse>(
+            ApiKey.Metadata, request, timeout, cancellation)
+            .ConfigureAwait(false);
+        return response.Message.Topics.ConvertAll(
+            topic => new DescribedHistory(
+                topic.Name!, topic.ErrorCode, new(topic.TopicId, topic.TopicId, TopicForks.None)));
+    }
+
+    private static bool Serves(IBrokerConnection connection, ApiKey key)
+    {
+        try
+        {
+            return connection.VersionOf(key) >= 0;
         }
-
-        var response = await request.RequestAsync(CreateSettingRequest(topics, setting)).ConfigureAwait(false);
-
-        // A broker that knows the setting returns it to any client that may describe the topic.
-        return response.Results
-            .Where(result => result.ErrorCode != ErrorCode.TopicAuthorizationFailed)
-            .ToDictionary(
-                result => result.ResourceName,
-                result => (result.ErrorCode, result.Configs.Find(config => config.Name == setting)?.Value));
+        catch (NotSupportedException)
+        {
+            // This is how a connection says that its broker lacks an API.
+            return false;
+        }
     }
 }
+
+/// <param name="History">Without meaning if there is an error.</param>
+internal sealed record DescribedHistory(string Name, ErrorCode Error, LogHistory History);

@@ -2,6 +2,7 @@ using System.Text;
 using Milena.Model;
 using Milena.Protocol;
 using Milena.Wire;
+using Milena.Wire.Migrations;
 
 namespace Milena.Client;
 
@@ -11,8 +12,7 @@ namespace Milena.Client;
 /// </summary>
 public static class MirrorAdministration
 {
-    private const string MirrorsUnsupportedMessage =
-        "This cluster has no mirrors: it is not Milena, or an earlier version of it.";
+    private const string MirrorsUnsupportedMessage = "This cluster has no mirrors: it is not Milena.";
 
     /// <summary>How long the other brokers are waited for, once one has responded.</summary>
     private static readonly TimeSpan StragglerTimeout = TimeSpan.FromSeconds(3);
@@ -144,7 +144,7 @@ public static class MirrorAdministration
             void Configure(AlterMirrorRequest request)
             {
                 request.IsFinal = true;
-                request.Settings = [new() { Name = FailoverMarks.Request, Value = requestId.ToString("N") }];
+                request.FailoverId = requestId;
             }
         }
 
@@ -176,11 +176,16 @@ public static class MirrorAdministration
             bool validateOnly,
             CancellationToken cancellation)
         {
-            var values = truncations.Select(
-                pair => new AlterMirrorRequest.NamedValue { Name = $"{pair.Key}", Value = pair.Value.ToString() });
+            var orders = truncations.Select(pair => new AlterMirrorRequest.Truncation
+            {
+                PartitionIndex = pair.Key,
+                LeaderEpoch = pair.Value.LeaderEpoch,
+                Offset = pair.Value.Offset,
+                SavedEndOffset = pair.Value.SavedEndOffset,
+            });
             return AlterMirrorAsync(
                 admin, "truncate a topic for", MirrorAction.Truncate, name, topics: null, validateOnly,
-                request => request.Topics = [new() { Name = topic.Name, TopicId = topic.Id, Values = [.. values] }],
+                request => request.Topics = [new() { Name = topic.Name, TopicId = topic.Id, Truncations = [.. orders] }],
                 cancellation);
         }
     }
@@ -230,6 +235,7 @@ public static class MirrorAdministration
                     Topics = alteredTopics,
                 };
                 configureRequest?.Invoke(message);
+                AlterMirrorTexts.AddTexts(message);
                 var response = await request.RequestAsync(message).ConfigureAwait(false);
                 request.SetResult(name, response.ErrorCode, response.ErrorMessage, response.Topics);
             },
@@ -287,25 +293,33 @@ public static class MirrorAdministration
             ToDurationOrNull(round.AgeMs),
             round.Error,
             round.Notes.ConvertAll(note => new MirrorNote(note.Subject, note.Text, note.IsWarning))));
-        return new MirrorDescription(newest.Name, settings, newest.SourceClusterId, newest.IsPaused, topics, rounds);
+        return new MirrorDescription(newest.Name, settings, newest.SourceClusterId, newest.IsPaused, topics, rounds)
+        {
+            Owner = newest.Owner,
+        };
     }
 
     private static MirrorTopic ToMirrorTopic(
         DescribeMirrorsResponse.DescribedTopic topic,
-        IEnumerable<DescribeMirrorsResponse.DescribedPartition> partitions) => new(
-        topic.Name,
-        topic.TopicId,
-        topic.SourceTopicId,
-        topic.PartitionCount,
-        (MirrorState)topic.State,
-        topic.Epoch,
-        DateTimeOffset.FromUnixTimeMilliseconds(topic.SinceMs),
-        topic.IsForced,
-        topic.IsPaused,
-        topic.Note,
-        topic.SwitchOffsets,
-        topic.Marks.ToDictionary(mark => mark.Name, mark => mark.Value),
-        [.. partitions.Select(partition => ToMirrorPartition(partition, topic.Epoch))]);
+        IEnumerable<DescribeMirrorsResponse.DescribedPartition> partitions)
+    {
+        return new MirrorTopic(
+            topic.Name,
+            topic.TopicId,
+            topic.SourceTopicId,
+            topic.PartitionCount,
+            (MirrorState)topic.State,
+            topic.Epoch,
+            DateTimeOffset.FromUnixTimeMilliseconds(topic.SinceMs),
+            topic.IsForced,
+            topic.IsPaused,
+            topic.Note,
+            topic.SwitchOffsets,
+            [.. partitions.Select(partition => ToMirrorPartition(partition, topic.Epoch))])
+        {
+            Progress = MirrorMarks.Read(topic),
+        };
+    }
 
     private static MirrorPartition ToMirrorPartition(
         DescribeMirrorsResponse.DescribedPartition partition, int topicEpoch)

@@ -1,4 +1,4 @@
-using System.Globalization;
+using Milena.Protocol;
 using Milena.Wire;
 
 namespace Milena.Client;
@@ -14,7 +14,11 @@ public sealed record MirrorDescription(
     string SourceClusterId,
     bool IsPaused,
     IReadOnlyList<MirrorTopic> Topics,
-    IReadOnlyList<MirrorRound> Rounds);
+    IReadOnlyList<MirrorRound> Rounds)
+{
+    /// <summary>The user who last started or changed the mirror; null on a cluster without an authorizer.</summary>
+    public string? Owner { get; init; }
+}
 
 /// <summary>A topic of a mirror.</summary>
 /// <param name="SourceTopicId">Empty if the source has no topic ids.</param>
@@ -24,7 +28,6 @@ public sealed record MirrorDescription(
 /// <param name="IsPaused">Whether it or its mirror is paused.</param>
 /// <param name="Note">An explanation of the state for operators, such as why the last cutover was refused.</param>
 /// <param name="SwitchOffsets">The end offsets at the last cutover, by partition.</param>
-/// <param name="Marks">Key-value pairs that the mirror stores for its own use.</param>
 /// <param name="Partitions">The partitions whose leaders have reported. Empty while the topic is writable.</param>
 public sealed record MirrorTopic(
     string Name,
@@ -38,22 +41,13 @@ public sealed record MirrorTopic(
     bool IsPaused,
     string? Note,
     IReadOnlyList<long> SwitchOffsets,
-    IReadOnlyDictionary<string, string> Marks,
     IReadOnlyList<MirrorPartition> Partitions)
 {
     /// <summary>When the last cutover made the topic writable; <see cref="Since"/> if there was none.</summary>
-    public DateTimeOffset SwitchedAt
-    {
-        get
-        {
-            if (!Marks.TryGetValue(MirrorMarks.SwitchedAt, out var timestampMs))
-            {
-                return Since;
-            }
+    public DateTimeOffset SwitchedAt =>
+        Progress.SwitchedAtMs < 0 ? Since : DateTimeOffset.FromUnixTimeMilliseconds(Progress.SwitchedAtMs);
 
-            return DateTimeOffset.FromUnixTimeMilliseconds(long.Parse(timestampMs, CultureInfo.InvariantCulture));
-        }
-    }
+    internal MirrorTopicProgress Progress { get; init; } = new();
 }
 
 /// <summary>The replication progress of a mirrored partition.</summary>

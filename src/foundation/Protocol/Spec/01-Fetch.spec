@@ -30,6 +30,7 @@ request
     TopicId uuid 13+ ignorable                                # the topic by id, all zero where it is named instead
     Partitions []int32 7+                                     # the partitions, from 0
   RackId string 11+ = "" ignorable                            # where the client is, so that a near replica may serve it (KIP-392)
+  RecoveryEpoch int32 12+ tag 10010 12+ ignorable             # Milena's own: the epoch of the last forced recovery in the sender's metadata log
 
 response
   ThrottleTimeMs int32 1+ ignorable                           # how long the client is to wait before its next request, in ms, because of a quota

@@ -14,6 +14,7 @@ request
       LastOffsetEpoch int32 0+                                # the leader epoch of the last record the candidate holds
       LastOffset int64 0+                                     # the end of the candidate's log, exclusive
       PreVote bool 2+  # whether it is only asked if the vote would be granted, before an epoch is spent on it (KIP-996)
+  RecoveryEpoch int32 0+ tag 10010 0+ ignorable               # Milena's own: the epoch of the last forced recovery in the sender's metadata log
 
 response
   ErrorCode error 0+                                          # what went wrong, 0 for nothing

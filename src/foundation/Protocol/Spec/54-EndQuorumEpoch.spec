@@ -16,6 +16,7 @@ request
     Name string 1+                                            # the listener
     Host string 1+                                            # the host name or address
     Port uint16 1+                                            # the port
+  RecoveryEpoch int32 1+ tag 10010 1+ ignorable               # Milena's own: the epoch of the last forced recovery in the sender's metadata log
 
 response
   ErrorCode error 0+                                          # what went wrong, 0 for nothing

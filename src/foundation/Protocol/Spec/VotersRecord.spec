@@ -10,3 +10,4 @@ data VotersRecord 0 flexible 0+
     KRaftVersionFeature KRaftVersionFeature 0+                # the kraft.version levels that the voter has code for
       MinSupportedVersion int16 0+                            # the lowest level it has code for, inclusive
       MaxSupportedVersion int16 0+                            # the highest level it has code for, inclusive
+  RecoveryEpoch int32 0+ tag 10010 0+ ignorable               # Milena's own: the epoch that the last forced recovery began, 0 for none

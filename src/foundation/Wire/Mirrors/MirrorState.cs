@@ -63,37 +63,15 @@ public enum MirrorAction : sbyte
     /// <summary>Changes the state of topics.</summary>
     Move = 66,
 
-    /// <summary>Stores <see cref="MirrorMarks"/> on topics.</summary>
-    Mark = 67,
-
     /// <summary>Pauses topics, and says why.</summary>
     Halt = 68,
-}
 
-/// <summary>The keys of the metadata entries ("marks") that are stored on a mirrored topic.</summary>
-public static class MirrorMarks
-{
-    /// <summary>The id of a cutover, shared by all topics that are cut over together.</summary>
-    public const string Switch = "switch.id";
+    /// <summary>Replaces the <see cref="Protocol.MirrorTopicProgress"/> of topics, if it is the expected one.</summary>
+    SetProgress = 69,
 
-    /// <summary>How long the cutover waits for the last records, in milliseconds.</summary>
-    public const string SwitchTimeout = "switch.patience.ms";
+    /// <summary>Stores which values and connectors the mirror has copied.</summary>
+    SetCopies = 70,
 
-    /// <summary>When the topic began to take writes, in milliseconds since 1970.</summary>
-    public const string SwitchedAt = "switch.at.ms";
-
-    /// <summary>
-    /// The topic's epoch in which an operator has asked for <see cref="MirrorAction.SetAside"/>. The permission ends
-    /// with that epoch.
-    /// </summary>
-    public const string SetAsideEpoch = "back.set-aside.epoch";
-
-    /// <summary>
-    /// The topic's highest leader epoch at the source. It is updated when the source's epoch has advanced by half of
-    /// <see cref="LeaderEpochGap"/>.
-    /// </summary>
-    public const string SourceLeaderEpoch = "source.leader.epoch";
-
-    /// <summary>How far the leader epochs of a mirrored topic lie above <see cref="SourceLeaderEpoch"/>.</summary>
-    public const int LeaderEpochGap = 1_000_000;
+    /// <summary>Stores why the mirror waits for an owner, or that it does not.</summary>
+    SetOwnerProblem = 71,
 }

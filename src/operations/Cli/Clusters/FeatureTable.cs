@@ -27,30 +27,26 @@ internal static class FeatureTable
         return [.. rows.OrderBy(row => row.Name, StringComparer.Ordinal)];
     }
 
-    /// <summary>Asks one broker after the other, because those of earlier releases do not know the level.</summary>
-    /// <returns>Null if none knows it, or the user may not describe brokers' settings.</returns>
+    /// <returns>Null on Kafka, or if the user may not describe brokers' settings.</returns>
     private static async Task<FeatureRow?> FindReleaseLevelAsync(AdminClient admin)
     {
         string[] names = [ReleaseLevels.Feature, ReleaseLevels.BrokersSetting];
         var cluster = await admin.DescribeClusterAsync().ConfigureAwait(false);
-        foreach (var broker in cluster.Brokers)
+        var asked = cluster.Brokers.Take(1).Select(broker => ConfigResource.Broker(broker.Id));
+        var results = await admin.DescribeConfigsAsync(asked, names).ConfigureAwait(false);
+        var settings = results.Values.Values.FirstOrDefault();
+        if (settings?.GetValueOrDefault(ReleaseLevels.Feature)?.Value is not { } level)
         {
-            var results =
-                await admin.DescribeConfigsAsync([ConfigResource.Broker(broker.Id)], names).ConfigureAwait(false);
-            var settings = results.Values.Values.FirstOrDefault();
-            if (settings?.GetValueOrDefault(ReleaseLevels.Feature)?.Value is { } level)
-            {
-                var brokers = ReleaseLevels.ParseBrokerLevels(settings[ReleaseLevels.BrokersSetting].Value!);
-                var highest = brokers.Max(registered => registered.Level);
-                return new FeatureRow(
-                    ReleaseLevels.Feature,
-                    short.Parse(level, CultureInfo.InvariantCulture),
-                    ReleaseLevels.Any,
-                    highest,
-                    [.. brokers.Where(registered => registered.Level < highest).Select(earlier => earlier.BrokerId)]);
-            }
+            return null;
         }
 
-        return null;
+        var brokers = ReleaseLevels.ParseBrokerLevels(settings[ReleaseLevels.BrokersSetting].Value!);
+        var highest = brokers.Max(registered => registered.Level);
+        return new FeatureRow(
+            ReleaseLevels.Feature,
+            short.Parse(level, CultureInfo.InvariantCulture),
+            ReleaseLevels.None,
+            highest,
+            [.. brokers.Where(registered => registered.Level < highest).Select(earlier => earlier.BrokerId)]);
     }
 }

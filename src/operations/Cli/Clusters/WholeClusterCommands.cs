@@ -151,7 +151,7 @@ internal static class WholeClusterCommands
                 new("highest", feature => feature.Highest),
                 new("held back by", feature => feature.HeldBackBy));
         }, "The lowest and highest are those that the program of the broker knows. At level N of milena.version, no "
-            + "broker before release 0.N.0 can join. Brokers of an earlier release than the others hold it back.");
+            + "broker before release 0.N.0 can join. It rises by itself once all registered brokers are upgraded.");
 
     private static ClusterCommand CreateUpgradeCommand()
     {

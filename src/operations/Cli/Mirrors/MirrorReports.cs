@@ -119,6 +119,7 @@ internal static class MirrorReports
         fields.Add(("notes", CreateNotesTable(mirror)));
         if (withSettings)
         {
+            fields.Add(("owner", mirror.Description.Owner));
             fields.Add(("settings", CreateSettingsTable(mirror)));
         }
 

@@ -82,8 +82,8 @@ internal sealed class AccessCopier : IMirrorCopier
             ];
         }
 
-        var ledger =
-            new Ledger<AclRule>(context, "rule", GetKeyParts, ToLedgerValues(sourceRules), ToLedgerValues(localRules));
+        var ledger = new Ledger<AclRule>(
+            context, CopyKind.Acl, GetKeyParts, ToLedgerValues(sourceRules), ToLedgerValues(localRules));
         var topics = await localAdmin.ListTopicsAsync(includeInternal: true, cancellation).ConfigureAwait(false);
         var guard = new RuleGuard(sourceRules, localRules, ledger.CreatedLocally, allowsWithoutAcl)
         {
@@ -185,7 +185,11 @@ internal sealed class AccessCopier : IMirrorCopier
         var source = await ReadQuotasAsync(context.Source.Admin).ConfigureAwait(false);
         var local = await ReadQuotasAsync(context.Own.Admin).ConfigureAwait(false);
         var ledger = new Ledger<(QuotaEntity Entity, string Name)>(
-            context, "quota", key => [key.Entity.User, key.Entity.ClientId, key.Entity.Ip, key.Name], source, local);
+            context,
+            CopyKind.Quota,
+            key => [key.Entity.User, key.Entity.ClientId, key.Entity.Ip, key.Name],
+            source,
+            local);
         var rejected = await ledger.ApplyAsync(ledger.Changes, ApplyChangeAsync, cancellation).ConfigureAwait(false);
         var failures = rejected.Select(entry => new MirrorNote(
             FormatSubject(entry.Key.Entity),

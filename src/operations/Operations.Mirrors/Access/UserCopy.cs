@@ -25,7 +25,11 @@ internal static class UserCopy
 
         var local = await ReadScramKeysAsync(localAdmin, cancellation).ConfigureAwait(false);
         var ledger = new Ledger<(string User, ScramMechanism Mechanism)>(
-            context, "user", key => [key.User, $"{key.Mechanism:D}"], ToLedgerValues(source), ToLedgerValues(local));
+            context,
+            CopyKind.User,
+            key => [key.User, $"{key.Mechanism:D}"],
+            ToLedgerValues(source),
+            ToLedgerValues(local));
         var usersWithLocalPassword = ledger.CreatedLocally.Except(ledger.Leftovers).Select(key => key.User).ToHashSet();
         var changesByIsBlocked = ledger.Changes.ToLookup(IsBlocked);
         var rejected = await ledger.ApplyAsync([.. changesByIsBlocked[false]], ApplyChangeAsync, cancellation)

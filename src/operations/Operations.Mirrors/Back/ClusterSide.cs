@@ -6,7 +6,7 @@ namespace Milena.Operations.Mirrors.Back;
 
 /// <summary>
 /// A snapshot of topic metadata, settings and offsets in the source or the local cluster, taken at the start of a
-/// <see cref="FailbackRound"/>.
+/// <see cref="FailbackPass"/>.
 /// </summary>
 /// <remarks>
 /// Members throw a <see cref="ClientException"/> for a topic or partition that could not be read.
@@ -87,10 +87,10 @@ internal sealed class ClusterSide(
         topics[partition.Topic].Partitions[partition.Partition].LeaderEpoch;
 
     /// <param name="leaderEpoch"><inheritdoc cref="PartitionLink.LeaderEpoch" path="/summary"/></param>
-    public PartitionLink CreateLink(TopicPartition partition, int lane, int leaderEpoch = -1)
+    public PartitionLink CreateLink(TopicPartition partition, int connectionSet, int leaderEpoch = -1)
     {
         var topicSettings = settings.Values.GetValueOrDefault(ConfigResource.Topic(partition.Topic));
-        return new PartitionLink(client, topics[partition.Topic], partition.Partition, lane)
+        return new PartitionLink(client, topics[partition.Topic], partition.Partition, connectionSet)
         {
             LeaderEpoch = leaderEpoch,
             IsConditionalOnly = topicSettings?.GetValueOrDefault(KeyIndexes.ConditionalOnlySetting)?.Value == "true",

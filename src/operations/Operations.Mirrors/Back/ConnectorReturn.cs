@@ -59,7 +59,7 @@ internal sealed class ConnectorReturn(
             outputs.UnionWith(await copy.ReadTopicsAsync(localWorker, cancellation) ?? allTopics);
         }
 
-        var wasSetAside = topics.Any(topic => topic.IsForced && topic.Marks.ContainsKey(MirrorMarks.SetAsideEpoch));
+        var wasSetAside = topics.Any(topic => topic.IsForced && topic.Progress.SetAsideEpoch >= 0);
         if (wasSetAside && await FindOriginalAsync(copy, cancellation) is { } original)
         {
             outputs.UnionWith(await original.ReadTopicsAsync(sourceWorker, cancellation) ?? allTopics);

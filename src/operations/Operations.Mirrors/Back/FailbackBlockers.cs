@@ -7,7 +7,7 @@ namespace Milena.Operations.Mirrors.Back;
 /// Checks whether settings, retention or compaction prevent the failback of a topic. Each check returns an error
 /// message, or null if it finds no problem.
 /// </summary>
-internal sealed class FailbackBlockers(MirrorTopic topic, FailbackRound round)
+internal sealed class FailbackBlockers(MirrorTopic topic, FailbackPass pass)
 {
     /// <summary>
     /// The maximum number of gaps (offsets removed by compaction) in a partition. Filling one gap in the source takes
@@ -23,14 +23,14 @@ internal sealed class FailbackBlockers(MirrorTopic topic, FailbackRound round)
     /// <summary>Whether the topic's only reader deletes what it has processed, so the source can do without.</summary>
     private bool IsPurgedByOwner => StatefulFeatures.FindTopic(Name) is { IsPurgedByOwner: true };
 
-    private double CutoverAgeMs => (round.Context.Time.GetUtcNow() - topic.SwitchedAt).TotalMilliseconds;
+    private double CutoverAgeMs => (pass.Context.Time.GetUtcNow() - topic.SwitchedAt).TotalMilliseconds;
 
     public string? DeletedTopicError
     {
         get
         {
             var topicAtCutover = topic with { PartitionCount = topic.SwitchOffsets.Count };
-            return TopicCopier.IsGone(topicAtCutover, round.Source.Topics) ? "The source's topic was deleted." : null;
+            return TopicCopier.IsGone(topicAtCutover, pass.Source.Topics) ? "The source's topic was deleted." : null;
         }
     }
 
@@ -38,7 +38,7 @@ internal sealed class FailbackBlockers(MirrorTopic topic, FailbackRound round)
     {
         get
         {
-            if (round.Source.FindSetting(Name, ClusterSide.TimestampType) != nameof(TimestampType.LogAppendTime))
+            if (pass.Source.FindSetting(Name, ClusterSide.TimestampType) != nameof(TimestampType.LogAppendTime))
             {
                 return null;
             }
@@ -55,7 +55,7 @@ internal sealed class FailbackBlockers(MirrorTopic topic, FailbackRound round)
     {
         get
         {
-            var tombstoneRetentionMs = round.Local.FindLimit(Name, ClusterSide.DeleteRetention);
+            var tombstoneRetentionMs = pass.Local.FindLimit(Name, ClusterSide.DeleteRetention);
             if (tombstoneRetentionMs is null || CutoverAgeMs < tombstoneRetentionMs)
             {
                 return null;
@@ -67,9 +67,9 @@ internal sealed class FailbackBlockers(MirrorTopic topic, FailbackRound round)
     }
 
     /// <summary>Whether all pending batches must be scanned to know if the source can take them.</summary>
-    public bool NeedsSurvey => round.Local.HasPolicy(Name, "compact")
-        || round.Source.FindLimit(Name, ClusterSide.MaxMessageBytes)
-            < round.Local.FindLimit(Name, ClusterSide.MaxMessageBytes);
+    public bool NeedsSurvey => pass.Local.HasPolicy(Name, "compact")
+        || pass.Source.FindLimit(Name, ClusterSide.MaxMessageBytes)
+            < pass.Local.FindLimit(Name, ClusterSide.MaxMessageBytes);
 
     public string? CheckSurvey(TopicPartition partition, (long Missing, int LargestBytes) survey)
     {
@@ -83,7 +83,7 @@ internal sealed class FailbackBlockers(MirrorTopic topic, FailbackRound round)
             return gapBlocker;
         }
 
-        if (round.Source.FindLimit(Name, ClusterSide.MaxMessageBytes) is { } maxBytes && survey.LargestBytes > maxBytes)
+        if (pass.Source.FindLimit(Name, ClusterSide.MaxMessageBytes) is { } maxBytes && survey.LargestBytes > maxBytes)
         {
             return $"{partition}: a batch has {survey.LargestBytes} bytes. Raise {ClusterSide.MaxMessageBytes} of the source's topic.";
         }
@@ -95,7 +95,7 @@ internal sealed class FailbackBlockers(MirrorTopic topic, FailbackRound round)
     /// <param name="isInTransaction">Whether a replayed transaction is open, whose marker may be deleted.</param>
     public string? CheckRetention(TopicPartition partition, long next, bool isInTransaction = false)
     {
-        var start = round.Local.GetStartOffset(partition);
+        var start = pass.Local.GetStartOffset(partition);
         if (start <= next || (IsPurgedByOwner && !isInTransaction))
         {
             return null;
@@ -108,8 +108,8 @@ internal sealed class FailbackBlockers(MirrorTopic topic, FailbackRound round)
     public MirrorNote? PredictBlockers()
     {
         const int DateMarginMs = 1000;
-        var deletes = round.Local.HasPolicy(Name, "delete");
-        var compacts = round.Local.HasPolicy(Name, "compact");
+        var deletes = pass.Local.HasPolicy(Name, "delete");
+        var compacts = pass.Local.HasPolicy(Name, "compact");
         var (cause, limitMs) = FindEarliestTimeLimit(deletes, compacts);
         List<string> causes = [];
 
@@ -120,7 +120,7 @@ internal sealed class FailbackBlockers(MirrorTopic topic, FailbackRound round)
             causes.Add($"by {cause} from {topic.SwitchedAt.AddMilliseconds(limitMs.Value):u} on");
         }
 
-        if (deletes && round.Local.FindLimit(Name, ClusterSide.RetentionBytes) is { } bytes)
+        if (deletes && pass.Local.FindLimit(Name, ClusterSide.RetentionBytes) is { } bytes)
         {
             causes.Add($"when a partition exceeds {bytes} bytes");
         }
@@ -137,14 +137,14 @@ internal sealed class FailbackBlockers(MirrorTopic topic, FailbackRound round)
 
         return new MirrorNote(
             Name,
-            $"Failback may become impossible {string.Join(", or ", causes)}. To begin it: milena mirror back {round.Context.Name} {Name}",
+            $"Failback may become impossible {string.Join(", or ", causes)}. To begin it: milena mirror back {pass.Context.Name} {Name}",
             IsWarning: limitMs is not null && CutoverAgeMs >= limitMs * WarningThreshold);
     }
 
     private (string Cause, long? LimitMs) FindEarliestTimeLimit(bool deletes, bool compacts)
     {
-        var retentionMs = deletes ? round.Local.FindLimit(Name, ClusterSide.RetentionTime) : null;
-        var tombstoneRetentionMs = compacts ? round.Local.FindLimit(Name, ClusterSide.DeleteRetention) : null;
+        var retentionMs = deletes ? pass.Local.FindLimit(Name, ClusterSide.RetentionTime) : null;
+        var tombstoneRetentionMs = compacts ? pass.Local.FindLimit(Name, ClusterSide.DeleteRetention) : null;
         if ((tombstoneRetentionMs ?? long.MaxValue) < (retentionMs ?? long.MaxValue))
         {
             return ("compaction", tombstoneRetentionMs);

@@ -31,7 +31,7 @@ internal sealed class FailbackCopier(IReadOnlyList<IFailbackPrerequisite> prereq
         var dueTopics = topics.FindAll(topic => _topics[GetCutoverKey(topic)].IsDue(topic));
         if (dueTopics.Count > 0)
         {
-            var completedTopics = await RunRoundAsync(context, dueTopics, cancellation);
+            var completedTopics = await RunPassAsync(context, dueTopics, cancellation);
             context.BlockedTopics = topics.Where(topic => _topics[GetCutoverKey(topic)].Note is { IsWarning: true })
                 .Select(topic => topic.Name)
                 .ToHashSet();
@@ -50,15 +50,15 @@ internal sealed class FailbackCopier(IReadOnlyList<IFailbackPrerequisite> prereq
         Task.CompletedTask;
 
     /// <returns>The topics that are ready to be handed back.</returns>
-    private async Task<List<MirrorTopic>> RunRoundAsync(
+    private async Task<List<MirrorTopic>> RunPassAsync(
         MirrorContext context, List<MirrorTopic> topics, CancellationToken cancellation)
     {
         // Read the final end offsets first, so that the snapshot taken by BeginAsync reaches at least as far.
         var ends = await ReadFinalEndOffsetsAsync(context, topics, cancellation);
-        var round = await FailbackRound.BeginAsync(context, topics.ConvertAll(topic => topic.Name), cancellation);
+        var pass = await FailbackPass.BeginAsync(context, topics.ConvertAll(topic => topic.Name), cancellation);
         if (topics.Exists(topic => topic.State != MirrorState.Switched))
         {
-            // The round sends no record beyond its snapshot, so all that they refer to exists by now.
+            // The pass sends no record beyond its snapshot, so all that they refer to exists by now.
             foreach (var prerequisite in prerequisites)
             {
                 await prerequisite.CopyToSourceAsync(context, cancellation);
@@ -68,7 +68,7 @@ internal sealed class FailbackCopier(IReadOnlyList<IFailbackPrerequisite> prereq
         var results = await Task.WhenAll(topics.Shuffle().Select(async topic =>
         {
             var isComplete = await _topics[GetCutoverKey(topic)].RunAsync(
-                topic, round, ends.GetValueOrDefault(topic.Id), cancellation);
+                topic, pass, ends.GetValueOrDefault(topic.Id), cancellation);
             return isComplete ? topic : null;
         }));
         return results.OfType<MirrorTopic>().ToList();

@@ -5,7 +5,7 @@ using Milena.Operations.Mirrors.Groups;
 namespace Milena.Operations.Mirrors.Back;
 
 /// <summary>Finds what applications would miss at a source that has all records of a topic.</summary>
-internal sealed class HandBackChecks(MirrorTopic topic, FailbackRound round)
+internal sealed class HandBackChecks(MirrorTopic topic, FailbackPass pass)
 {
     private const string WithoutForksSetting = "back.without.forks";
     private const string SinkGroupPrefix = "connect-";
@@ -13,13 +13,13 @@ internal sealed class HandBackChecks(MirrorTopic topic, FailbackRound round)
     /// <returns>An error if a sink has seen shifted offsets that the source cannot give it; otherwise null.</returns>
     public async Task<string?> FindSinkErrorAsync(CancellationToken cancellation)
     {
-        if (!topic.IsForced || round.Context.Settings.Find(WithoutForksSetting) == "true")
+        if (!topic.IsForced || pass.Context.Settings.Find(WithoutForksSetting) == "true")
         {
             return null;
         }
 
-        var sourceForks = await round.Source.ReadForksAsync(topic.Name, cancellation);
-        var localForks = await round.Local.ReadForksAsync(topic.Name, cancellation);
+        var sourceForks = await pass.Source.ReadForksAsync(topic.Name, cancellation);
+        var localForks = await pass.Local.ReadForksAsync(topic.Name, cancellation);
         var missing = localForks.All.ExceptBy(sourceForks.All.Select(fork => fork.Id), fork => fork.Id).LastOrDefault();
         if (missing is null)
         {
@@ -34,7 +34,7 @@ internal sealed class HandBackChecks(MirrorTopic topic, FailbackRound round)
 
         return $"The source does not take {TopicForks.Setting}, so these sinks may fail there or have their updates "
             + $"ignored: {string.Join(", ", sinks)}. Give them new tables or indexes there, and confirm with: "
-            + $"milena mirror change {round.Context.Name} --set {WithoutForksSetting}=true";
+            + $"milena mirror change {pass.Context.Name} --set {WithoutForksSetting}=true";
     }
 
     /// <summary>
@@ -47,7 +47,7 @@ internal sealed class HandBackChecks(MirrorTopic topic, FailbackRound round)
         string?[] notes =
         [
             DescribeUndeletedRecords(),
-            round.Context.Settings.CopiesAccess ? AccessNote : null,
+            pass.Context.Settings.CopiesAccess ? AccessNote : null,
             await DescribeStayingQueriesAsync(cancellation),
             await DescribeChangedSettingsAsync(cancellation),
         ];
@@ -57,7 +57,7 @@ internal sealed class HandBackChecks(MirrorTopic topic, FailbackRound round)
 
     private async Task<string?> DescribeStayingQueriesAsync(CancellationToken cancellation)
     {
-        if (round.Context.Settings.SqlServiceId is not null || !await HasQueryRunHereAsync(cancellation))
+        if (pass.Context.Settings.SqlServiceId is not null || !await HasQueryRunHereAsync(cancellation))
         {
             return null;
         }
@@ -69,10 +69,10 @@ internal sealed class HandBackChecks(MirrorTopic topic, FailbackRound round)
     /// <remarks>Offsets that the mirror has copied do not count: their query has only run at the source.</remarks>
     private async Task<bool> HasQueryRunHereAsync(CancellationToken cancellation)
     {
-        var listed = await round.Local.Admin.ListGroupsAsync(cancellation: cancellation);
+        var listed = await pass.Local.Admin.ListGroupsAsync(cancellation: cancellation);
         var ids = listed.Select(group => group.Id)
             .Where(id => id.StartsWith(GroupOutputs.SqlPrefix, StringComparison.Ordinal));
-        var transfer = new OffsetTransfer(round.Context, [topic]);
+        var transfer = new OffsetTransfer(pass.Context, [topic]);
         var groups = new List<LocalGroup>();
         foreach (var chunk in ids.Chunk(OffsetTransfer.MaxGroupsPerRequest))
         {
@@ -91,12 +91,12 @@ internal sealed class HandBackChecks(MirrorTopic topic, FailbackRound round)
     private async Task<string?> DescribeChangedSettingsAsync(CancellationToken cancellation)
     {
         var resource = ConfigResource.Topic(topic.Name);
-        var source = (await round.Source.Admin.DescribeConfigsAsync([resource], cancellation: cancellation))[resource];
-        var local = (await round.Local.Admin.DescribeConfigsAsync([resource], cancellation: cancellation))[resource];
+        var source = (await pass.Source.Admin.DescribeConfigsAsync([resource], cancellation: cancellation))[resource];
+        var local = (await pass.Local.Admin.DescribeConfigsAsync([resource], cancellation: cancellation))[resource];
         var settings = TopicSettings.ComputeChanges(source, local)
             .ConvertAll(change => $"{change.Name}={local.GetValueOrDefault(change.Name)?.Value}");
-        var sourceHidden = await ReadHiddenSettingsAsync(round.Source, cancellation);
-        settings.AddRange((await ReadHiddenSettingsAsync(round.Local, cancellation)).Except(sourceHidden));
+        var sourceHidden = await ReadHiddenSettingsAsync(pass.Source, cancellation);
+        settings.AddRange((await ReadHiddenSettingsAsync(pass.Local, cancellation)).Except(sourceHidden));
         if (settings.Count == 0)
         {
             return null;
@@ -121,8 +121,8 @@ internal sealed class HandBackChecks(MirrorTopic topic, FailbackRound round)
     {
         var starts = Enumerable.Range(0, topic.PartitionCount)
             .Select(index => new TopicPartition(topic.Name, index))
-            .Where(partition => round.Source.GetStartOffset(partition) < round.Local.GetStartOffset(partition))
-            .Select(partition => $"{partition} before offset {round.Local.GetStartOffset(partition)}")
+            .Where(partition => pass.Source.GetStartOffset(partition) < pass.Local.GetStartOffset(partition))
+            .Select(partition => $"{partition} before offset {pass.Local.GetStartOffset(partition)}")
             .ToList();
         return starts.Count == 0
             ? null
@@ -131,10 +131,10 @@ internal sealed class HandBackChecks(MirrorTopic topic, FailbackRound round)
 
     private async Task<List<string>> FindSinksBeyondAsync(TopicFork fork, CancellationToken cancellation)
     {
-        var groups = await round.Local.Admin.ListGroupsAsync(cancellation: cancellation);
+        var groups = await pass.Local.Admin.ListGroupsAsync(cancellation: cancellation);
         var ids = groups.Select(group => group.Id)
             .Where(id => id.StartsWith(SinkGroupPrefix, StringComparison.Ordinal));
-        var offsets = await round.Local.Admin.ListGroupOffsetsAsync(ids, cancellation: cancellation);
+        var offsets = await pass.Local.Admin.ListGroupOffsetsAsync(ids, cancellation: cancellation);
         offsets.ThrowIfFailed();
         var readers = offsets.Values.Where(group => group.Value.Any(IsBeyondFork));
         return [.. readers.Select(group => group.Key[SinkGroupPrefix.Length..])];

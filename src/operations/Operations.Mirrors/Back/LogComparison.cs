@@ -3,15 +3,15 @@ using Milena.Model;
 namespace Milena.Operations.Mirrors.Back;
 
 /// <summary>Compares both clusters' copies of a partition just below an offset up to which they should agree.</summary>
-internal sealed class LogComparison(PartitionLink source, PartitionLink own, FailbackRound round)
+internal sealed class LogComparison(PartitionLink source, PartitionLink own, FailbackPass pass)
 {
     /// <summary>How many markers are passed in the search for the source's last records.</summary>
     private const int MaxSkippedBatches = 16;
 
-    private long SourceStart => round.Source.GetStartOffset(source.Name);
+    private long SourceStart => pass.Source.GetStartOffset(source.Name);
 
     /// <summary>The lowest offset that both clusters still have.</summary>
-    private long First => Math.Max(SourceStart, round.Local.GetStartOffset(own.Name));
+    private long First => Math.Max(SourceStart, pass.Local.GetStartOffset(own.Name));
 
     /// <summary>Whether the source's last batch of records below an offset has the records that are here.</summary>
     /// <remarks>A log that has lost its end has other records from there on, so the last batch shows a loss.</remarks>

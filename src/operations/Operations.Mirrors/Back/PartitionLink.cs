@@ -22,10 +22,10 @@ internal readonly record struct StoredBatch(
 /// Reads and writes whole batches at the leader of one partition. It never retries; after a leader change, the caller
 /// must create a new link.
 /// </summary>
-/// <param name="lane">
-/// The connections to use. Links that work at the same time need different lanes, because a fetch may wait.
+/// <param name="connectionSet">
+/// The connections to use. Links that work at the same time need different sets, because a fetch may wait.
 /// </param>
-internal sealed class PartitionLink(MilenaClient client, TopicDescription topic, int partition, int lane)
+internal sealed class PartitionLink(MilenaClient client, TopicDescription topic, int partition, int connectionSet)
 {
     private const int FetchBytes = 1 << 20;
 
@@ -34,14 +34,14 @@ internal sealed class PartitionLink(MilenaClient client, TopicDescription topic,
 
     private static readonly TimeSpan StoredRecordsWait = TimeSpan.FromSeconds(30);
 
-    /// <summary>Cached, because asking an older broker's connection costs an exception.</summary>
-    private bool? _isMilenaAfter040;
+    /// <summary>Cached, because asking another broker's connection costs an exception.</summary>
+    private bool? _isMilena;
 
     public ClusterLink Cluster => client.Cluster;
 
     public TopicPartition Name { get; } = new(topic.Name, partition);
 
-    public int Lane => lane;
+    public int ConnectionSet => connectionSet;
 
     /// <summary>
     /// Whether the topic rejects ordinary producers. If so, batches are sent with their offsets by RestoreRecords.
@@ -144,13 +144,13 @@ internal sealed class PartitionLink(MilenaClient client, TopicDescription topic,
     public async Task<List<Task<long>>> ProduceAsync(
         IEnumerable<byte[]> batches, string? transactionalId, bool hasEpochs, CancellationToken cancellation)
     {
-        var connection = await Cluster.ConnectAsync(Leader, ConnectionUse.Calls, cancellation, lane);
+        var connection = await Cluster.ConnectAsync(Leader, ConnectionUse.Calls, cancellation, connectionSet);
         var maxVersion = transactionalId is null || hasEpochs ? short.MaxValue : LastProduceWithoutEpochs;
         return [.. batches.Select(SendBatchAsync)];
 
         Task<long> SendBatchAsync(byte[] batch)
         {
-            if (!IsMilenaAfter040(connection))
+            if (!IsMilena(connection))
             {
                 // The field holds the original CRC (see FailbackReplay), which other brokers do not expect.
                 RecordBatchHeader.SetLeaderEpoch(batch, RecordBatchHeader.None);
@@ -197,14 +197,14 @@ internal sealed class PartitionLink(MilenaClient client, TopicDescription topic,
     public async Task SkipOffsetsAsync(long from, long end, CancellationToken cancellation)
     {
         const int MaxOffsetsPerBatch = 1 << 30;
-        var connection = await Cluster.ConnectAsync(Leader, ConnectionUse.Calls, cancellation, lane);
+        var connection = await Cluster.ConnectAsync(Leader, ConnectionUse.Calls, cancellation, connectionSet);
 
-        // Other brokers restore only topics with a key index, or none.
-        if (from < end && !IsMilenaAfter040(connection))
+        // Other brokers lack the request RestoreRecords.
+        if (from < end && !IsMilena(connection))
         {
             throw new MirrorRejectedException(
                 $"{Name}: the records from offset {from} to {end - 1} were deleted here before they flowed back. "
-                + "Only a source that runs a release of Milena after 0.4.0 can skip them.");
+                + "Only a source that runs Milena 0.5.0 or later can skip them.");
         }
 
         for (var offset = from; offset < end; offset += MaxOffsetsPerBatch)
@@ -214,19 +214,19 @@ internal sealed class PartitionLink(MilenaClient client, TopicDescription topic,
         }
     }
 
-    private bool IsMilenaAfter040(IBrokerConnection connection)
+    private bool IsMilena(IBrokerConnection connection)
     {
         try
         {
-            _isMilenaAfter040 ??= connection.VersionOf(ApiKey.PauseCommits) >= 0;
+            _isMilena ??= connection.VersionOf(ApiKey.PauseCommits) >= 0;
         }
         catch (NotSupportedException)
         {
             // This is how a connection says that its broker lacks an API.
-            _isMilenaAfter040 = false;
+            _isMilena = false;
         }
 
-        return _isMilenaAfter040.Value;
+        return _isMilena.Value;
     }
 
     private async Task<long> RestoreBatchAsync(
@@ -292,7 +292,7 @@ internal sealed class PartitionLink(MilenaClient client, TopicDescription topic,
         };
         using var response = await Cluster.RequestAsync<FetchResponse>(
             Leader, ConnectionUse.Calls, ApiKey.Fetch, request, cancellation, Cluster.Options.RequestTimeout + wait,
-            lane);
+            connectionSet);
         var data = response.Message.Responses.SelectMany(topicResponse => topicResponse.Partitions).FirstOrDefault();
         var error = data?.ErrorCode ?? response.Message.ErrorCode;
         if (data is null || error != ErrorCode.None)
@@ -314,8 +314,8 @@ internal sealed class PartitionLink(MilenaClient client, TopicDescription topic,
         }
 
         // Only other brokers may have compacted away all batches up to the end.
-        var connection = await Cluster.ConnectAsync(Leader, ConnectionUse.Calls, cancellation, lane);
-        if (IsTiered || IsMilenaAfter040(connection))
+        var connection = await Cluster.ConnectAsync(Leader, ConnectionUse.Calls, cancellation, connectionSet);
+        if (IsTiered || IsMilena(connection))
         {
             throw new ClientException(ErrorCode.OffsetNotAvailable, $"{Name} has not sent its records at {offset}.");
         }

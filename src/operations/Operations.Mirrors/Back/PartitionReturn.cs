@@ -2,7 +2,7 @@ using Milena.Model;
 
 namespace Milena.Operations.Mirrors.Back;
 
-/// <summary>Runs the failback of one partition, and keeps its progress between copy passes (rounds).</summary>
+/// <summary>Runs the failback of one partition, and keeps its progress between passes.</summary>
 /// <param name="switchOffset">Where the partition ended at the cutover.</param>
 /// <param name="checkpoint">
 /// An offset up to which a supervisor has found both logs to agree, with no transaction open.
@@ -14,9 +14,9 @@ internal sealed class PartitionReturn(
     private SourceTail? _tail;
 
     /// <summary>
-    /// Limits the data loss checks to once per round, because the replay may advance past the round's offset snapshot.
+    /// Limits the data loss checks to once per pass, because the replay may advance past the pass's offset snapshot.
     /// </summary>
-    private FailbackRound? _lastCheckedRound;
+    private FailbackPass? _lastCheckedPass;
 
     /// <summary>Where the last records of both logs were last found equal, and under which local leader.</summary>
     private (long EndOffset, int LeaderEpoch)? _lastComparison;
@@ -29,19 +29,19 @@ internal sealed class PartitionReturn(
     /// <summary>The offset up to which both logs are known to match, with no transaction open.</summary>
     public long VerifiedOffset => _tail?.VerifiedOffset ?? NextOffset;
 
-    /// <summary>Whether the last round had no time left for this partition's records.</summary>
+    /// <summary>Whether the last pass had no time left for this partition's records.</summary>
     public bool HasMissedTurn { get; private set; }
 
     /// <summary>Determines how much of the local log the source already has. Writes nothing.</summary>
     /// <param name="finalEnd">The local end offset, if final. The source may have new records after it.</param>
     /// <exception cref="MirrorRejectedException">The records cannot get the same offsets in the source.</exception>
-    public async Task CheckAsync(FailbackRound round, int lane, long? finalEnd, CancellationToken cancellation)
+    public async Task CheckAsync(FailbackPass pass, int connectionSet, long? finalEnd, CancellationToken cancellation)
     {
-        var start = round.Source.GetStartOffset(name);
-        var end = round.Source.GetEndOffset(name);
-        if (round != _lastCheckedRound)
+        var start = pass.Source.GetStartOffset(name);
+        var end = pass.Source.GetEndOffset(name);
+        if (pass != _lastCheckedPass)
         {
-            var ownEnd = round.Local.GetEndOffset(name);
+            var ownEnd = pass.Local.GetEndOffset(name);
             if (ownEnd < NextOffset)
             {
                 throw new MirrorRejectedException(
@@ -57,7 +57,7 @@ internal sealed class PartitionReturn(
             }
         }
 
-        _lastCheckedRound = round;
+        _lastCheckedPass = pass;
         if (end < switchOffset)
         {
             throw new MirrorRejectedException(
@@ -72,14 +72,14 @@ internal sealed class PartitionReturn(
                 + TopicSetAside.Advice);
         }
 
-        _tail ??= await CreateTailAsync(round, lane, cancellation);
-        await CompareLastRecordsAsync(round, lane, cancellation);
+        _tail ??= await CreateTailAsync(pass, connectionSet, cancellation);
+        await CompareLastRecordsAsync(pass, connectionSet, cancellation);
         try
         {
             if (end > NextOffset && VerifiedOffset != finalEnd)
             {
                 pace.OnOtherSupervisor();
-                await OpenLinks(round, lane).Check.FollowAsync(TimeSpan.Zero, cancellation);
+                await OpenLinks(pass, connectionSet).Check.FollowAsync(TimeSpan.Zero, cancellation);
             }
         }
         catch (MirrorRejectedException) when (VerifiedOffset == finalEnd)
@@ -92,17 +92,17 @@ internal sealed class PartitionReturn(
 
     /// <summary>Replays pending records to the source for one time slice.</summary>
     public async Task ReplayAsync(
-        FailbackRound round, int lane, FailbackBlockers obstacles, CancellationToken cancellation)
+        FailbackPass pass, int connectionSet, FailbackBlockers obstacles, CancellationToken cancellation)
     {
-        var end = round.Local.GetEndOffset(name);
-        HasMissedTurn = NextOffset < end && !round.TryTakeTurn() && !_tail!.HasOpenTransaction;
+        var end = pass.Local.GetEndOffset(name);
+        HasMissedTurn = NextOffset < end && !pass.TryTakeTurn() && !_tail!.HasOpenTransaction;
         if (NextOffset >= end || HasMissedTurn)
         {
             return;
         }
 
-        var (check, source, own, transactions) = OpenLinks(round, lane);
-        var start = round.Local.GetStartOffset(name);
+        var (check, source, own, transactions) = OpenLinks(pass, connectionSet);
+        var start = pass.Local.GetStartOffset(name);
         if (NextOffset < start)
         {
             // The owner has purged these records. A batch in which the log starts is still whole.
@@ -113,20 +113,20 @@ internal sealed class PartitionReturn(
 
         await new PartitionReplay(_tail!, check, source, own, transactions, pace, obstacles.CompactionGapError)
             .RunAsync(end, cancellation);
-        await CompareLastRecordsAsync(round, lane, cancellation);
+        await CompareLastRecordsAsync(pass, connectionSet, cancellation);
     }
 
     public Task<(long Missing, int LargestBytes)> SurveyAsync(
-        FailbackRound round, int lane, CancellationToken cancellation) =>
-        round.OpenLocalLog(name, lane).SurveyAsync(NextOffset, round.Local.GetEndOffset(name), cancellation);
+        FailbackPass pass, int connectionSet, CancellationToken cancellation) =>
+        pass.OpenLocalLog(name, connectionSet).SurveyAsync(NextOffset, pass.Local.GetEndOffset(name), cancellation);
 
     /// <summary>Finds the offset from which the source's log must go, so that the replay can continue it.</summary>
     /// <param name="sourceEnd">The source's end offset, at which no transaction is open.</param>
     /// <exception cref="MirrorRejectedException">The logs differ before the cutover.</exception>
     public async Task<long> FindCommonEndAsync(
-        FailbackRound round, int lane, long sourceEnd, CancellationToken cancellation)
+        FailbackPass pass, int connectionSet, long sourceEnd, CancellationToken cancellation)
     {
-        var comparison = CreateComparison(round, lane);
+        var comparison = CreateComparison(pass, connectionSet);
         var from = checkpoint;
         if (checkpoint <= switchOffset || !await IsCommonAsync(checkpoint))
         {
@@ -139,7 +139,7 @@ internal sealed class PartitionReturn(
             }
         }
 
-        if (from < switchOffset || from < round.Source.GetStartOffset(name))
+        if (from < switchOffset || from < pass.Source.GetStartOffset(name))
         {
             return from;
         }
@@ -147,7 +147,7 @@ internal sealed class PartitionReturn(
         _tail = new SourceTail(from);
         try
         {
-            await OpenLinks(round, lane).Check.FollowAsync(TimeSpan.Zero, cancellation);
+            await OpenLinks(pass, connectionSet).Check.FollowAsync(TimeSpan.Zero, cancellation);
             return _tail.VerifiedOffset;
         }
         catch (MirrorRejectedException)
@@ -157,7 +157,7 @@ internal sealed class PartitionReturn(
         }
 
         async Task<bool> IsCommonAsync(long end) =>
-            end <= Math.Min(sourceEnd, round.Local.GetEndOffset(name))
+            end <= Math.Min(sourceEnd, pass.Local.GetEndOffset(name))
             && await comparison.HaveSameLastRecordsAsync(end, cancellation);
     }
 
@@ -165,15 +165,15 @@ internal sealed class PartitionReturn(
     /// Notices records that one cluster has lost and replaced, and a batch that the source took for a duplicate of
     /// another cluster's.
     /// </summary>
-    private async Task CompareLastRecordsAsync(FailbackRound round, int lane, CancellationToken cancellation)
+    private async Task CompareLastRecordsAsync(FailbackPass pass, int connectionSet, CancellationToken cancellation)
     {
-        var position = (NextOffset, round.Local.GetLeaderEpoch(name));
+        var position = (NextOffset, pass.Local.GetLeaderEpoch(name));
         if (position == _lastComparison)
         {
             return;
         }
 
-        if (!await CreateComparison(round, lane).HaveSameLastRecordsAsync(NextOffset, cancellation))
+        if (!await CreateComparison(pass, connectionSet).HaveSameLastRecordsAsync(NextOffset, cancellation))
         {
             throw new MirrorRejectedException(
                 $"{name}: the clusters have different records just below offset {NextOffset}. One has lost records, "
@@ -183,18 +183,18 @@ internal sealed class PartitionReturn(
         _lastComparison = position;
     }
 
-    private LogComparison CreateComparison(FailbackRound round, int lane) =>
-        new(round.Source.CreateLink(name, lane), round.Local.CreateLink(name, lane), round);
+    private LogComparison CreateComparison(FailbackPass pass, int connectionSet) =>
+        new(pass.Source.CreateLink(name, connectionSet), pass.Local.CreateLink(name, connectionSet), pass);
 
-    private async Task<SourceTail> CreateTailAsync(FailbackRound round, int lane, CancellationToken cancellation)
+    private async Task<SourceTail> CreateTailAsync(FailbackPass pass, int connectionSet, CancellationToken cancellation)
     {
         var tail = new SourceTail(NextOffset);
-        var source = round.Source.CreateLink(name, lane);
-        var start = round.Source.GetStartOffset(name);
+        var source = pass.Source.CreateLink(name, connectionSet);
+        var start = pass.Source.GetStartOffset(name);
         if (NextOffset == switchOffset)
         {
-            var missingAbort = await CreateComparison(round, lane)
-                .FindMissingAbortAsync(switchOffset, round.Source.GetEndOffset(name), isForced, cancellation);
+            var missingAbort = await CreateComparison(pass, connectionSet)
+                .FindMissingAbortAsync(switchOffset, pass.Source.GetEndOffset(name), isForced, cancellation);
             if (missingAbort is not null)
             {
                 throw new MirrorRejectedException(
@@ -212,11 +212,11 @@ internal sealed class PartitionReturn(
     }
 
     private (TailCheck Check, PartitionLink Source, LocalLogReader Own, SourceTransactions Transactions) OpenLinks(
-        FailbackRound round, int lane)
+        FailbackPass pass, int connectionSet)
     {
-        var source = round.Source.CreateLink(name, lane);
-        var own = round.OpenLocalLog(name, lane);
-        var transactions = new SourceTransactions(round.Source.Admin, source, round.HasEpochs);
+        var source = pass.Source.CreateLink(name, connectionSet);
+        var own = pass.OpenLocalLog(name, connectionSet);
+        var transactions = new SourceTransactions(pass.Source.Admin, source, pass.HasEpochs);
         return (new TailCheck(_tail!, source, own, transactions), source, own, transactions);
     }
 }

@@ -26,10 +26,10 @@ internal sealed class SetAsideTopics(MirrorTopic topic)
         ["flush.messages"] = "1",
     };
 
-    /// <summary>How far each tail is saved, so that a round that failed is continued.</summary>
+    /// <summary>How far each tail is saved, so that a pass that failed is continued.</summary>
     private readonly Dictionary<(int Partition, int LeaderEpoch, long From), long> _savedEnds = [];
 
-    /// <summary>Kept for later rounds, because the search may read much of a partition.</summary>
+    /// <summary>Kept for later passes, because the search may read much of a partition.</summary>
     private readonly Dictionary<(int Partition, PartitionTruncation Tail), Dictionary<long, long>> _transactionStarts =
         [];
 
@@ -39,10 +39,10 @@ internal sealed class SetAsideTopics(MirrorTopic topic)
 
     /// <summary>Copies a tail, and the earlier records of committed transactions that its removal aborts.</summary>
     public async Task SaveAsync(
-        int partition, PartitionTruncation tail, FailbackRound round, int lane, CancellationToken cancellation)
+        int partition, PartitionTruncation tail, FailbackPass pass, int connectionSet, CancellationToken cancellation)
     {
         var name = new TopicPartition(topic.Name, partition);
-        var source = round.Source.CreateLink(name, lane, tail.LeaderEpoch);
+        var source = pass.Source.CreateLink(name, connectionSet, tail.LeaderEpoch);
         var progressKey = (partition, tail.LeaderEpoch, tail.Offset);
         if (!_transactionStarts.TryGetValue((partition, tail), out var transactionStarts))
         {
@@ -51,7 +51,7 @@ internal sealed class SetAsideTopics(MirrorTopic topic)
         }
 
         var first = transactionStarts.Values.Append(tail.Offset).Min();
-        var offset = Math.Max(_savedEnds.GetValueOrDefault(progressKey, first), round.Source.GetStartOffset(name));
+        var offset = Math.Max(_savedEnds.GetValueOrDefault(progressKey, first), pass.Source.GetStartOffset(name));
         var links = new Dictionary<string, PartitionLink>();
         while (offset < tail.SavedEndOffset)
         {
@@ -79,8 +79,8 @@ internal sealed class SetAsideTopics(MirrorTopic topic)
             var target = batch.IsAborted ? AbortedName : Name;
             if (!links.TryGetValue(target, out var link))
             {
-                var description = await EnsureTopicAsync(target, round, cancellation);
-                link = new PartitionLink(round.Context.Own, description, partition, lane);
+                var description = await EnsureTopicAsync(target, pass, cancellation);
+                link = new PartitionLink(pass.Context.Own, description, partition, connectionSet);
                 links[target] = link;
             }
 
@@ -142,10 +142,10 @@ internal sealed class SetAsideTopics(MirrorTopic topic)
     }
 
     private async Task<TopicDescription> EnsureTopicAsync(
-        string name, FailbackRound round, CancellationToken cancellation)
+        string name, FailbackPass pass, CancellationToken cancellation)
     {
-        var admin = round.Local.Admin;
-        var original = round.Local.Topics[topic.Name];
+        var admin = pass.Local.Admin;
+        var original = pass.Local.Topics[topic.Name];
         var wanted = new NewTopic(name, original.Partitions.Count) { Configs = Settings };
         try
         {
@@ -153,7 +153,7 @@ internal sealed class SetAsideTopics(MirrorTopic topic)
         }
         catch (ClientException e) when (e.Code == ErrorCode.TopicAlreadyExists)
         {
-            // Another partition or an earlier round has created it.
+            // Another partition or an earlier pass has created it.
         }
 
         return await admin.DescribeTopicAsync(name, cancellation: cancellation);

@@ -51,7 +51,8 @@ internal sealed class SourceTail(long settled)
 
     /// <summary>The lowest slot for an outcome that has no open transaction.</summary>
     public Slot FindFreeSlot(bool commits) =>
-        Enumerable.Range(0, _openTransactions.Count + 1).Select(number => new Slot(commits, number))
+        Enumerable.Range(0, _openTransactions.Count + 1)
+            .Select(number => new Slot(Slot.GetOutcome(commits), number))
             .First(slot => _openTransactions.Values.All(open => open.Writer.Slot != slot));
 
     /// <summary>
@@ -70,7 +71,7 @@ internal sealed class SourceTail(long settled)
         }
 
         var orphans = _openTransactions.Values.Where(
-            open => open.OwnProducer is null && open.Writer.Slot?.Commits == commits);
+            open => open.OwnProducer is null && open.Writer.Slot?.Outcome == Slot.GetOutcome(commits));
         return orphans.MinBy(open => open.FirstOffset)?.Writer;
     }
 
@@ -78,10 +79,7 @@ internal sealed class SourceTail(long settled)
     public OpenTransaction? FindOpenTransaction(long sourceProducer) =>
         _openTransactions.GetValueOrDefault(sourceProducer);
 
-    /// <summary>An open transaction that is not one of the replay, or whose outcome is not known.</summary>
-    public OpenTransaction? FindStray() =>
-        _openTransactions.Values.FirstOrDefault(
-            open => open is { Writer.Slot: null } or { Writer.Slot.Commits: null, OwnProducer: null });
+    public IEnumerable<OpenTransaction> OpenTransactions => _openTransactions.Values;
 
     /// <summary>
     /// Resumes after the source batch that ends at <see cref="NextOffset"/>, which an earlier supervisor may have

@@ -1,15 +1,22 @@
 using Milena.Client;
 using Milena.Model;
+using Milena.Operations.Mirrors.Migrations;
 using Milena.Protocol;
 
 namespace Milena.Operations.Mirrors.Back;
 
 /// <summary>One of a partition's transactional ids on the source.</summary>
-/// <param name="Commits">
-/// Whether the id is used for transactions that commit or that abort. The id encodes the outcome so that it stays known
-/// after the local records are removed. Null for ids from versions up to 0.3.0, whose open transactions are continued.
+/// <param name="Outcome">
+/// The letter in the id that says how its transactions end. So the outcome stays known after the local records are
+/// removed.
 /// </param>
-internal readonly record struct Slot(bool? Commits, int Number);
+internal readonly record struct Slot(string Outcome, int Number)
+{
+    public const string Commit = "c";
+    public const string Abort = "a";
+
+    public static string GetOutcome(bool commits) => commits ? Commit : Abort;
+}
 
 /// <summary>A producer identity with which the replay writes to the source.</summary>
 /// <param name="Slot">Null for records outside of transactions.</param>
@@ -53,16 +60,7 @@ internal sealed class SourceTransactions(AdminClient admin, PartitionLink source
             feature => feature is { Name: "transaction.version", MaxVersionLevel: >= MinTransactionVersionWithEpochs });
     }
 
-    public string IdOf(Slot slot)
-    {
-        var outcome = slot.Commits switch
-        {
-            true => "c",
-            false => "a",
-            null => "",
-        };
-        return $"{Prefix}{source.Name}-{outcome}{slot.Number}";
-    }
+    public string IdOf(Slot slot) => $"{Prefix}{source.Name}-{slot.Outcome}{slot.Number}";
 
     /// <summary>
     /// Finds the slot that currently uses a producer id; null if the id does not belong to the replay.
@@ -70,9 +68,9 @@ internal sealed class SourceTransactions(AdminClient admin, PartitionLink source
     public async Task<Slot?> SlotOfAsync(long producerId, CancellationToken cancellation)
     {
         // The lowest free slot is always used, so the first unknown id ends the search.
-        foreach (var commits in new bool?[] { true, false, null })
+        foreach (var outcome in new[] { Slot.Commit, Slot.Abort, SlotsWithoutOutcome.Outcome })
         {
-            var slot = new Slot(commits, 0);
+            var slot = new Slot(outcome, 0);
             while (!_slots.ContainsKey(producerId) && await DescribeTransactionAsync(slot, cancellation) is { } found)
             {
                 _slots[found.ProducerId] = slot;
@@ -210,12 +208,13 @@ internal sealed class SourceTransactions(AdminClient admin, PartitionLink source
         if (!_coordinators.TryGetValue(slot, out var coordinator))
         {
             coordinator = new CoordinatorConnection(
-                source.Cluster, IdOf(slot), source.Lane, CoordinatorKind.Transaction);
+                source.Cluster, IdOf(slot), source.ConnectionSet, CoordinatorKind.Transaction);
             _coordinators[slot] = coordinator;
         }
 
         var broker = await coordinator.LocateAsync(cancellation);
-        var connection = await source.Cluster.ConnectAsync(broker, ConnectionUse.Calls, cancellation, source.Lane);
+        var connection = await source.Cluster.ConnectAsync(
+            broker, ConnectionUse.Calls, cancellation, source.ConnectionSet);
         var result = await OlderVersions.RequestAsync<T>(
             connection, key, maxVersion, request, source.Cluster.Options.RequestTimeout, cancellation);
         var error = errorOf(result);

@@ -1,4 +1,5 @@
 using Milena.Model;
+using Milena.Operations.Mirrors.Migrations;
 
 namespace Milena.Operations.Mirrors.Back;
 
@@ -13,21 +14,16 @@ internal sealed class TailCheck(
     /// </exception>
     public static void RejectStrays(SourceTail tail, TopicPartition name)
     {
-        if (tail.FindStray() is not { } stray)
-        {
-            return;
-        }
-
-        if (stray.Writer.Slot is null)
+        if (tail.OpenTransactions.FirstOrDefault(open => open.Writer.Slot is null) is { } stray)
         {
             throw CreateDivergenceError(
                 tail, name, $"another writer has a transaction open on the source, from offset {stray.FirstOffset}.");
         }
 
-        throw CreateDivergenceError(
-            tail,
-            name,
-            $"the transaction from offset {stray.FirstOffset} is open on the source, and its records here were removed meanwhile.");
+        if (SlotsWithoutOutcome.FindObstacle(tail) is { } obstacle)
+        {
+            throw CreateDivergenceError(tail, name, obstacle);
+        }
     }
 
     /// <summary>Moves the tail to the source's high watermark.</summary>

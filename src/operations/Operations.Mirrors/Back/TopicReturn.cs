@@ -40,7 +40,7 @@ internal sealed class TopicReturn(ByteRate rate, TimeProvider time)
     /// <param name="finalEnds">The local end offsets; null until writes are blocked and no transaction is open.</param>
     /// <returns>Whether the source has all records up to those ends.</returns>
     public async Task<bool> RunAsync(
-        MirrorTopic topic, FailbackRound round, IReadOnlyList<long>? finalEnds, CancellationToken cancellation)
+        MirrorTopic topic, FailbackPass pass, IReadOnlyList<long>? finalEnds, CancellationToken cancellation)
     {
         var startedAt = time.GetTimestamp();
         var isRequested = topic.State != MirrorState.Switched;
@@ -48,20 +48,20 @@ internal sealed class TopicReturn(ByteRate rate, TimeProvider time)
         _pause = (topic.Epoch, startedAt, isRequested ? TimeSpan.Zero : WatchInterval);
         try
         {
-            var blockers = new FailbackBlockers(topic, round);
+            var blockers = new FailbackBlockers(topic, pass);
             ThrowIfBlocked(blockers.DeletedTopicError);
-            AddPartitions(topic, round);
+            AddPartitions(topic, pass);
             if (TopicSetAside.IsPermitted(topic))
             {
-                await SetAsideAsync(topic, round, cancellation);
+                await SetAsideAsync(topic, pass, cancellation);
             }
             else if (isRequested)
             {
-                Note = await ReplayToSourceAsync(topic, round, blockers, finalEnds, cancellation);
+                Note = await ReplayToSourceAsync(topic, pass, blockers, finalEnds, cancellation);
             }
             else
             {
-                Note = await CheckFailbackPossibleAsync(topic, round, blockers, cancellation);
+                Note = await CheckFailbackPossibleAsync(topic, pass, blockers, cancellation);
             }
 
             _failingSince = null;
@@ -70,9 +70,9 @@ internal sealed class TopicReturn(ByteRate rate, TimeProvider time)
                 return false;
             }
 
-            var checks = new HandBackChecks(topic, round);
+            var checks = new HandBackChecks(topic, pass);
             ThrowIfBlocked(await checks.FindSinkErrorAsync(cancellation));
-            var isComplete = round.Source.GetPartitionCount(topic.Name) >= finalEnds.Count
+            var isComplete = pass.Source.GetPartitionCount(topic.Name) >= finalEnds.Count
                 && _partitions.Select(partition => partition.VerifiedOffset).SequenceEqual(finalEnds);
             HandBackNote = isComplete ? await checks.DescribeDifferencesAsync(cancellation) : null;
             return isComplete;
@@ -85,11 +85,11 @@ internal sealed class TopicReturn(ByteRate rate, TimeProvider time)
             Note = new MirrorNote(topic.Name, $"Records cannot flow back. {e.Message}", IsWarning: isRequested);
             if (TopicSetAside.IsPermitted(topic))
             {
-                await round.Context.MoveAsync([topic], MirrorState.Switched, e.Message, cancellation);
+                await pass.Context.MoveAsync([topic], MirrorState.Switched, e.Message, cancellation);
             }
             else if (finalEnds is not null)
             {
-                await round.Context.MoveAsync(
+                await pass.Context.MoveAsync(
                     [topic], MirrorState.Returning, $"It takes writes again. {Note.Text}", cancellation);
             }
         }
@@ -106,7 +106,7 @@ internal sealed class TopicReturn(ByteRate rate, TimeProvider time)
         }
         finally
         {
-            round.Context.VerifiedEnds[topic.Id] = (topic.SwitchedAt,
+            pass.Context.VerifiedEnds[topic.Id] = (topic.SwitchedAt,
                 _partitions.ConvertAll(partition => partition.VerifiedOffset));
         }
 
@@ -132,7 +132,7 @@ internal sealed class TopicReturn(ByteRate rate, TimeProvider time)
         }
     }
 
-    private async Task SetAsideAsync(MirrorTopic topic, FailbackRound round, CancellationToken cancellation)
+    private async Task SetAsideAsync(MirrorTopic topic, FailbackPass pass, CancellationToken cancellation)
     {
         if (_setAside?.Epoch != topic.Epoch)
         {
@@ -143,18 +143,19 @@ internal sealed class TopicReturn(ByteRate rate, TimeProvider time)
         var partitions = _partitions.ToList();
         _partitions.Clear();
         _isValidated = false;
-        await round.RunInLaneAsync(lane => _setAside.RunAsync(partitions, round, lane, cancellation), cancellation);
+        await pass.RunWithConnectionsAsync(
+            connectionSet => _setAside.RunAsync(partitions, pass, connectionSet, cancellation), cancellation);
         Note = new MirrorNote(topic.Name, "The records that only the source has are being set aside.");
         IsBusy = true;
     }
 
     private async Task<MirrorNote?> CheckFailbackPossibleAsync(
-        MirrorTopic topic, FailbackRound round, FailbackBlockers blockers, CancellationToken cancellation)
+        MirrorTopic topic, FailbackPass pass, FailbackBlockers blockers, CancellationToken cancellation)
     {
         _isValidated = false;
         try
         {
-            await ForEachPartitionAsync(round, CheckPartitionAsync, cancellation);
+            await ForEachPartitionAsync(pass, CheckPartitionAsync, cancellation);
         }
         catch (MirrorRejectedException e)
         {
@@ -165,7 +166,7 @@ internal sealed class TopicReturn(ByteRate rate, TimeProvider time)
         }
 
         _partitions.ForEach(partition => ThrowIfBlocked(blockers.CheckRetention(partition.Name, partition.NextOffset)));
-        if (CountPendingRecords(round) == 0)
+        if (CountPendingRecords(pass) == 0)
         {
             return null;
         }
@@ -177,113 +178,115 @@ internal sealed class TopicReturn(ByteRate rate, TimeProvider time)
 
         return blockers.PredictBlockers();
 
-        Task CheckPartitionAsync(PartitionReturn partition, int lane)
+        Task CheckPartitionAsync(PartitionReturn partition, int connectionSet)
         {
-            if (round.Source.GetEndOffset(partition.Name) == partition.NextOffset && !topic.IsForced)
+            if (pass.Source.GetEndOffset(partition.Name) == partition.NextOffset && !topic.IsForced)
             {
                 return Task.CompletedTask;
             }
 
-            return partition.CheckAsync(round, lane, finalEnd: null, cancellation);
+            return partition.CheckAsync(pass, connectionSet, finalEnd: null, cancellation);
         }
     }
 
     private async Task<MirrorNote> ReplayToSourceAsync(
         MirrorTopic topic,
-        FailbackRound round,
+        FailbackPass pass,
         FailbackBlockers blockers,
         IReadOnlyList<long>? finalEnds,
         CancellationToken cancellation)
     {
         if (!_isValidated)
         {
-            await ForEachPartitionAsync(round, CheckAndSurveyAsync, cancellation);
-            await Services.ForkCopy.CopyToSourceAsync(round.Context, topic.Name, cancellation);
-            await round.Context.MarkFailbackStartedAsync(topic, cancellation);
+            await ForEachPartitionAsync(pass, CheckAndSurveyAsync, cancellation);
+            await Services.ForkCopy.CopyToSourceAsync(pass.Context, topic.Name, cancellation);
+            await pass.Context.StoreFailbackStartAsync(topic, cancellation);
             _isValidated = true;
         }
 
         var before = _partitions.Sum(partition => partition.NextOffset);
-        if (round.Source.GetPartitionCount(topic.Name) < _partitions.Count)
+        if (pass.Source.GetPartitionCount(topic.Name) < _partitions.Count)
         {
-            await round.Source.Admin.CreatePartitionsAsync(topic.Name, _partitions.Count, cancellation);
+            await pass.Source.Admin.CreatePartitionsAsync(topic.Name, _partitions.Count, cancellation);
         }
 
-        await ForEachPartitionAsync(round, CheckAndReplayAsync, cancellation);
-        await SaveCheckpointAsync(topic, round.Context, cancellation);
-        var pendingRecords = CountPendingRecords(round);
+        await ForEachPartitionAsync(pass, CheckAndReplayAsync, cancellation);
+        await SaveCheckpointAsync(topic, pass.Context, cancellation);
+        var pendingRecords = CountPendingRecords(pass);
         var hasAdvanced = _partitions.Sum(partition => partition.NextOffset) > before;
         IsBusy = pendingRecords > 0 && (hasAdvanced || _partitions.Exists(partition => partition.HasMissedTurn));
         return new MirrorNote(topic.Name, (pendingRecords, topic.State) switch
         {
             ( > 0, _) => $"Records flow back. The source is {pendingRecords} behind.",
             (_, MirrorState.Returning) =>
-                $"The source is in sync. To finish the failback: milena mirror back {round.Context.Name} {topic.Name} --finish",
+                $"The source is in sync. To finish the failback: milena mirror back {pass.Context.Name} {topic.Name} --finish",
             _ => "The source is in sync. The topic follows it again when all leaders here have stopped, and all transactions have ended.",
         });
 
-        async Task CheckAsync(PartitionReturn partition, int lane)
+        async Task CheckAsync(PartitionReturn partition, int connectionSet)
         {
             var index = partition.Name.Partition;
             long? finalEnd = index < finalEnds?.Count ? finalEnds[index] : null;
-            await partition.CheckAsync(round, lane, finalEnd, cancellation);
+            await partition.CheckAsync(pass, connectionSet, finalEnd, cancellation);
             var isInTransaction = partition.VerifiedOffset < partition.NextOffset;
             ThrowIfBlocked(blockers.CheckRetention(partition.Name, partition.NextOffset, isInTransaction));
-            if (partition.NextOffset < round.Local.GetEndOffset(partition.Name))
+            if (partition.NextOffset < pass.Local.GetEndOffset(partition.Name))
             {
                 ThrowIfBlocked(blockers.TimestampTypeError);
             }
         }
 
-        async Task CheckAndSurveyAsync(PartitionReturn partition, int lane)
+        async Task CheckAndSurveyAsync(PartitionReturn partition, int connectionSet)
         {
-            await CheckAsync(partition, lane);
+            await CheckAsync(partition, connectionSet);
             if (blockers.NeedsSurvey)
             {
-                var survey = await partition.SurveyAsync(round, lane, cancellation);
+                var survey = await partition.SurveyAsync(pass, connectionSet, cancellation);
                 ThrowIfBlocked(blockers.CheckSurvey(partition.Name, survey));
             }
         }
 
-        async Task CheckAndReplayAsync(PartitionReturn partition, int lane)
+        async Task CheckAndReplayAsync(PartitionReturn partition, int connectionSet)
         {
-            // Skip a partition that was just created in the source. The next round's snapshot will include it.
-            if (partition.Name.Partition < round.Source.GetPartitionCount(topic.Name))
+            // Skip a partition that was just created in the source. The next pass's snapshot will include it.
+            if (partition.Name.Partition < pass.Source.GetPartitionCount(topic.Name))
             {
-                await CheckAsync(partition, lane);
-                await partition.ReplayAsync(round, lane, blockers, cancellation);
+                await CheckAsync(partition, connectionSet);
+                await partition.ReplayAsync(pass, connectionSet, blockers, cancellation);
             }
         }
     }
 
-    private long CountPendingRecords(FailbackRound round) =>
-        _partitions.Sum(partition => Math.Max(0, round.Local.GetEndOffset(partition.Name) - partition.NextOffset));
+    private long CountPendingRecords(FailbackPass pass) =>
+        _partitions.Sum(partition => Math.Max(0, pass.Local.GetEndOffset(partition.Name) - partition.NextOffset));
 
     /// <summary>
     /// Runs the work for all partitions in random order and waits for all. Permanent errors are thrown in preference to
     /// transient ones.
     /// </summary>
     private async Task ForEachPartitionAsync(
-        FailbackRound round, Func<PartitionReturn, int, Task> work, CancellationToken cancellation)
+        FailbackPass pass, Func<PartitionReturn, int, Task> work, CancellationToken cancellation)
     {
         var all = Task.WhenAll(
             _partitions.Shuffle()
-                .Select(partition => round.RunInLaneAsync(lane => work(partition, lane), cancellation)));
+                .Select(
+                    partition => pass.RunWithConnectionsAsync(
+                        connectionSet => work(partition, connectionSet), cancellation)));
         await all.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         var permanentError =
             all.Exception?.InnerExceptions.Where(IsPermanent).MinBy(error => error.Message, StringComparer.Ordinal);
         await (permanentError is null ? all : Task.FromException(permanentError));
     }
 
-    private void AddPartitions(MirrorTopic topic, FailbackRound round)
+    private void AddPartitions(MirrorTopic topic, FailbackPass pass)
     {
-        if (round.Local.Topics[topic.Name].Id != topic.Id)
+        if (pass.Local.Topics[topic.Name].Id != topic.Id)
         {
             throw new ClientException(ErrorCode.UnknownTopicId, "The topic was deleted here.");
         }
 
-        var checkpoints = FailbackCheckpoints.Read(topic);
-        for (var index = _partitions.Count; index < round.Local.GetPartitionCount(topic.Name); index++)
+        var checkpoints = topic.Progress.FailbackCheckpoints;
+        for (var index = _partitions.Count; index < pass.Local.GetPartitionCount(topic.Name); index++)
         {
             // A checkpoint left from an earlier cutover is below the current cutover offset, so it has no effect.
             _partitions.Add(new PartitionReturn(
@@ -302,11 +305,11 @@ internal sealed class TopicReturn(ByteRate rate, TimeProvider time)
             return;
         }
 
-        var marks = FailbackCheckpoints.ToMarks(_partitions.Select(partition => partition.VerifiedOffset))
-            .Where(mark => topic.Marks.GetValueOrDefault(mark.Key) != mark.Value).ToDictionary();
-        if (marks.Count > 0)
+        var checkpoints = _partitions.ConvertAll(partition => partition.VerifiedOffset);
+        if (!checkpoints.SequenceEqual(topic.Progress.FailbackCheckpoints))
         {
-            await context.MarkAsync(topic, marks, cancellation);
+            await context.UpdateProgressAsync(
+                [topic], progress => progress.FailbackCheckpoints = checkpoints, cancellation);
         }
 
         _checkpointAt = time.GetTimestamp();

@@ -1,6 +1,6 @@
-using System.Globalization;
 using Milena.Client;
 using Milena.Model;
+using Milena.Protocol;
 using Milena.Wire;
 
 namespace Milena.Operations.Mirrors.Back;
@@ -9,7 +9,7 @@ namespace Milena.Operations.Mirrors.Back;
 /// Carries out one request of an operator to save the records that only the source has, and to remove them there.
 /// </summary>
 /// <remarks>
-/// One round checks, rewinds the source's groups, saves and truncates. A later round finds no difference left, and ends
+/// One pass checks, rewinds the source's groups, saves and truncates. A later pass finds no difference left, and ends
 /// the request by a change of state. A successor repeats what is unfinished, and may save records a second time.
 /// </remarks>
 internal sealed class TopicSetAside(MirrorTopic topic)
@@ -17,28 +17,27 @@ internal sealed class TopicSetAside(MirrorTopic topic)
     public const string Advice = "If the source runs Milena, stop its writers, and use 'milena mirror back' with "
         + "--set-aside, which saves its extra records here and removes them there.";
 
-    /// <summary>The forks that the source gets once it is truncated.</summary>
-    private const string PendingForksMark = "back.set-aside.forks";
-
     private readonly SetAsideTopics _copies = new(topic);
     private Dictionary<int, PartitionTruncation> _ordered = [];
-    private string? _pendingForks = topic.Marks.GetValueOrDefault(PendingForksMark);
+
+    /// <summary>The forks that the source gets once it is truncated.</summary>
+    private TopicForks _pendingForks =
+        TopicForks.Of(topic.Progress.PendingForks.Select(fork => new TopicFork(fork.Id, [.. fork.StartOffsets])));
 
     public int Epoch => topic.Epoch;
 
-    public static bool IsPermitted(MirrorTopic topic) =>
-        topic.Marks.GetValueOrDefault(MirrorMarks.SetAsideEpoch) == topic.Epoch.ToString(CultureInfo.InvariantCulture);
+    public static bool IsPermitted(MirrorTopic topic) => topic.Progress.SetAsideEpoch == topic.Epoch;
 
     /// <exception cref="MirrorRejectedException">The request cannot succeed.</exception>
-    /// <exception cref="ClientException">A later round may succeed.</exception>
+    /// <exception cref="ClientException">A later pass may succeed.</exception>
     public async Task RunAsync(
-        IReadOnlyList<PartitionReturn> partitions, FailbackRound round, int lane, CancellationToken cancellation)
+        IReadOnlyList<PartitionReturn> partitions, FailbackPass pass, int connectionSet, CancellationToken cancellation)
     {
         var commonEnds = new long[partitions.Count];
         var truncations = new Dictionary<int, PartitionTruncation>();
-        foreach (var partition in partitions.Take(round.Source.GetPartitionCount(topic.Name)))
+        foreach (var partition in partitions.Take(pass.Source.GetPartitionCount(topic.Name)))
         {
-            var tail = await FindTailAsync(partition, round, lane, cancellation);
+            var tail = await FindTailAsync(partition, pass, connectionSet, cancellation);
             commonEnds[partition.Name.Partition] = tail.Offset;
             if (tail.Offset < tail.SavedEndOffset)
             {
@@ -47,43 +46,45 @@ internal sealed class TopicSetAside(MirrorTopic topic)
             }
         }
 
-        var context = round.Context;
+        var context = pass.Context;
         var groups = await SourceGroupRewind.PlanAsync(context, topic, commonEnds, truncations.Keys, cancellation);
         if (truncations.Count == 0)
         {
             await groups.ApplyAsync(cancellation);
-            await FinishAsync(round, commonEnds, cancellation);
+            await FinishAsync(pass, commonEnds, cancellation);
             return;
         }
 
-        await CheckReplayPossibleAsync(commonEnds, round, lane, cancellation);
-        await OrderTruncationsAsync(round, truncations, validateOnly: true, cancellation);
-        await PlanForkAsync(round, commonEnds, cancellation);
+        await CheckReplayPossibleAsync(commonEnds, pass, connectionSet, cancellation);
+        await OrderTruncationsAsync(pass, truncations, validateOnly: true, cancellation);
+        await PlanForkAsync(pass, commonEnds, cancellation);
         await groups.ApplyAsync(cancellation);
         foreach (var (index, truncation) in truncations)
         {
-            await _copies.SaveAsync(index, truncation, round, lane, cancellation);
+            await _copies.SaveAsync(index, truncation, pass, connectionSet, cancellation);
         }
 
         // This also fails if the operator has withdrawn the request meanwhile.
-        await context.MarkAsync(topic, FailbackCheckpoints.ToMarks(commonEnds), cancellation);
-        await OrderTruncationsAsync(round, truncations, validateOnly: false, cancellation);
+        await context.UpdateProgressAsync(
+            [topic], progress => progress.FailbackCheckpoints = [.. commonEnds], cancellation);
+        await OrderTruncationsAsync(pass, truncations, validateOnly: false, cancellation);
         _ordered = truncations;
     }
 
     /// <returns>An empty range if the source has no records of its own.</returns>
     private static async Task<PartitionTruncation> FindTailAsync(
-        PartitionReturn partition, FailbackRound round, int lane, CancellationToken cancellation)
+        PartitionReturn partition, FailbackPass pass, int connectionSet, CancellationToken cancellation)
     {
         var name = partition.Name;
-        var epoch = round.Source.GetLeaderEpoch(name);
-        var source = round.Source.CreateLink(name, lane, epoch);
+        var epoch = pass.Source.GetLeaderEpoch(name);
+        var source = pass.Source.CreateLink(name, connectionSet, epoch);
 
         // The marker of an open transaction would arrive later, and take the offset of a replayed record.
-        var end = await source.FindSettledEndAsync(round.Source.GetEndOffset(name), cancellation)
+        var end = await source.FindSettledEndAsync(pass.Source.GetEndOffset(name), cancellation)
             ?? throw new ClientException(
                 ErrorCode.ConcurrentTransactions, $"{name}: a transaction at the source has yet to end or time out.");
-        return new PartitionTruncation(epoch, await partition.FindCommonEndAsync(round, lane, end, cancellation), end);
+        return new PartitionTruncation(
+            epoch, await partition.FindCommonEndAsync(pass, connectionSet, end, cancellation), end);
     }
 
     private void ThrowIfDeclined(TopicPartition partition, PartitionTruncation tail)
@@ -100,7 +101,7 @@ internal sealed class TopicSetAside(MirrorTopic topic)
         }
 
         var reason = tail.SavedEndOffset == ordered?.SavedEndOffset
-            ? "They may be compacted or only in tiered storage, or their leader runs an earlier version. "
+            ? "They may be compacted or only in tiered storage. "
                 + "To copy the whole topic instead, stop its writers here, and "
                 + $"run at the source: milena topic delete {topic.Name}; "
                 + $"milena mirror start back --from THIS_CLUSTER --topics {topic.Name} --groups '*'; "
@@ -114,16 +115,16 @@ internal sealed class TopicSetAside(MirrorTopic topic)
 
     /// <summary>The source keeps its records unless this cluster's can take their place.</summary>
     private async Task CheckReplayPossibleAsync(
-        long[] commonEnds, FailbackRound round, int lane, CancellationToken cancellation)
+        long[] commonEnds, FailbackPass pass, int connectionSet, CancellationToken cancellation)
     {
-        var blockers = new FailbackBlockers(topic, round);
+        var blockers = new FailbackBlockers(topic, pass);
         foreach (var (index, commonEnd) in commonEnds.Index())
         {
             var name = new TopicPartition(topic.Name, index);
             var obstacle = blockers.CheckRetention(name, commonEnd);
             if (obstacle is null && blockers.NeedsSurvey)
             {
-                var log = round.OpenLocalLog(name, lane);
+                var log = pass.OpenLocalLog(name, connectionSet);
                 obstacle = blockers.CheckSurvey(name, await log.SurveyAsync(commonEnd, log.StableEnd, cancellation));
             }
 
@@ -135,21 +136,21 @@ internal sealed class TopicSetAside(MirrorTopic topic)
     }
 
     private async Task OrderTruncationsAsync(
-        FailbackRound round,
+        FailbackPass pass,
         Dictionary<int, PartitionTruncation> truncations,
         bool validateOnly,
         CancellationToken cancellation)
     {
         try
         {
-            await round.Source.Admin.TruncateForMirrorAsync(
-                round.Context.Name, round.Source.Topics[topic.Name], truncations, validateOnly, cancellation);
+            await pass.Source.Admin.TruncateForMirrorAsync(
+                pass.Context.Name, pass.Source.Topics[topic.Name], truncations, validateOnly, cancellation);
         }
         catch (ClientException e)
             when (e.Code is ErrorCode.UnsupportedVersion or ErrorCode.InvalidRequest or ErrorCode.ResourceNotFound)
         {
             throw new MirrorRejectedException(
-                $"Only a source that runs a release of Milena after 0.4.0 can remove its extra records. {e.Message}");
+                $"Only a source that runs Milena 0.5.0 or later can remove its extra records. {e.Message}");
         }
         catch (ClientException e)
             when (e.Code is ErrorCode.ClusterAuthorizationFailed or ErrorCode.TopicAuthorizationFailed)
@@ -160,38 +161,43 @@ internal sealed class TopicSetAside(MirrorTopic topic)
     }
 
     /// <summary>Readers of the removed records may have stored offsets that other records will get.</summary>
-    private async Task PlanForkAsync(FailbackRound round, long[] commonEnds, CancellationToken cancellation)
+    private async Task PlanForkAsync(FailbackPass pass, long[] commonEnds, CancellationToken cancellation)
     {
-        var context = round.Context;
-        var sourceForks = await round.Source.ReadForksAsync(topic.Name, cancellation);
-        var forks = sourceForks.Union(await round.Local.ReadForksAsync(topic.Name, cancellation));
+        var context = pass.Context;
+        var sourceForks = await pass.Source.ReadForksAsync(topic.Name, cancellation);
+        var forks = sourceForks.Union(await pass.Local.ReadForksAsync(topic.Name, cancellation));
         if (topic.IsForced && forks.All.Length > sourceForks.All.Length)
         {
             // The cutover's own fork reaches the source before the first record does.
             return;
         }
 
-        var pending = forks.Union(TopicForks.Parse(_pendingForks)).Add(context.Time.GetUtcNow(), commonEnds).ToString();
-        await context.MarkAsync(topic, new Dictionary<string, string?> { [PendingForksMark] = pending }, cancellation);
+        var pending = forks.Union(_pendingForks).Add(context.Time.GetUtcNow(), commonEnds);
+        var stored = pending.All.Select(
+            fork => new MirrorTopicProgress.Fork { Id = fork.Id, StartOffsets = [.. fork.StartOffsets] });
+        await context.UpdateProgressAsync([topic], progress => progress.PendingForks = [.. stored], cancellation);
         _pendingForks = pending;
     }
 
-    private async Task FinishAsync(FailbackRound round, long[] commonEnds, CancellationToken cancellation)
+    private async Task FinishAsync(FailbackPass pass, long[] commonEnds, CancellationToken cancellation)
     {
-        var context = round.Context;
+        var context = pass.Context;
         var note = await _copies.DescribeAsync(context, cancellation);
-        if (_pendingForks is not null)
+        if (!_pendingForks.All.IsEmpty)
         {
-            var sourceForks = await round.Source.ReadForksAsync(topic.Name, cancellation);
-            var forks = sourceForks.Union(TopicForks.Parse(_pendingForks));
-            await context.Source.Admin.AlterConfigAsync(
-                ConfigResource.Topic(topic.Name), TopicForks.Setting, forks.ToString(), cancellation);
+            var sourceForks = await pass.Source.ReadForksAsync(topic.Name, cancellation);
+            await context.Source.Admin.AddForksAsync(topic.Name, sourceForks.Union(_pendingForks), cancellation);
             note += " The topic has a new fork. Sinks write the records after it again.";
         }
 
-        var marks = FailbackCheckpoints.ToMarks(commonEnds);
-        marks[PendingForksMark] = null;
-        await context.MarkAsync(topic, marks, cancellation);
+        await context.UpdateProgressAsync(
+            [topic],
+            progress =>
+            {
+                progress.FailbackCheckpoints = [.. commonEnds];
+                progress.PendingForks = [];
+            },
+            cancellation);
         await context.MoveAsync([topic], MirrorState.Returning, note, cancellation);
     }
 }

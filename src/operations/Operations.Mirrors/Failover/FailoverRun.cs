@@ -1,5 +1,6 @@
 using Milena.Client;
 using Milena.Model;
+using Milena.Protocol;
 using Milena.Wire;
 
 namespace Milena.Operations.Mirrors.Failover;
@@ -41,15 +42,18 @@ internal sealed class FailoverRun(MirrorLink link, CopierRuns copiers)
         }
 
         var notes = await Task.WhenAll(copiers.All.Select(run => TakeOverAsync(run.Copier, context, stopping)));
-        var report = FailoverReport.Format(
-            [.. notes.SelectMany(part => part).Select(note => note with { Text = link.Settings.Hide(note.Text) })]);
-        var outdated = context.Topics.Where(topic => topic.Marks.ContainsKey(FailoverMarks.Report));
-        await context.MarkTopicsAsync(outdated, FailoverMarks.Report, null, stopping);
-        await context.MarkTopicsAsync([topics[0]], FailoverMarks.Report, report, stopping);
-        foreach (var request in topics.GroupBy(topic => topic.Marks[FailoverMarks.Request]))
-        {
-            await context.MarkTopicsAsync(request, FailoverMarks.Completed, request.Key, stopping);
-        }
+        var report = notes.SelectMany(part => part).OrderByDescending(note => note.IsWarning).Select(
+            note => new MirrorTopicProgress.Remark
+            {
+                Subject = ErrorText.Clip(note.Subject),
+                Text = ErrorText.Clip(link.Settings.Hide(note.Text)),
+                IsWarning = note.IsWarning,
+            });
+        var outdated = context.Topics.Where(topic => topic.Progress.FailoverReport is not null);
+        await context.UpdateProgressAsync(outdated, progress => progress.FailoverReport = null, stopping);
+        await context.UpdateProgressAsync([topics[0]], progress => progress.FailoverReport = [.. report], stopping);
+        await context.UpdateProgressAsync(
+            topics, (topic, progress) => progress.CompletedFailoverId = topic.Progress.FailoverId, stopping);
     }
 
     private async Task<IReadOnlyList<MirrorNote>> TakeOverAsync(

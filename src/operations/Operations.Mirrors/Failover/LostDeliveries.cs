@@ -3,6 +3,7 @@ using System.Runtime.CompilerServices;
 using System.Security.Cryptography;
 using Milena.Client;
 using Milena.Model;
+using Milena.Protocol;
 using Milena.Wire;
 using Record = Milena.Client.ConsumedRecord<byte[], byte[]>;
 
@@ -15,12 +16,6 @@ namespace Milena.Operations.Mirrors.Failover;
 /// </remarks>
 internal sealed class LostDeliveries(MilenaClient client, MirrorTopic schedules, MirrorTopic target, OffsetSpec since)
 {
-    /// <summary>On a target, with the schedule topic's id: the time from which deliveries are checked.</summary>
-    private const string SinceMark = "deliveries.since.";
-
-    /// <summary>As <see cref="SinceMark"/>: how many deliveries could not be checked.</summary>
-    private const string UncheckedMark = "deliveries.unchecked.";
-
     private const int MaxPendingSends = 500;
 
     /// <summary>Covers a delivery's transaction, and the difference between the sites' clocks.</summary>
@@ -30,7 +25,7 @@ internal sealed class LostDeliveries(MilenaClient client, MirrorTopic schedules,
     private readonly Dictionary<(int Partition, long Offset), DateTimeOffset> _missing = [];
 
     /// <summary>Stores since when targets may lack records. Their leaders know that only until the cutover.</summary>
-    public static async Task MarkTargetsAsync(
+    public static async Task PlanChecksAsync(
         MirrorContext context, IReadOnlyList<MirrorTopic> sealedTopics, CancellationToken cancellation)
     {
         var scheduleTopics = await ScheduleHandover.FindScheduleTopicsAsync(context, cancellation);
@@ -38,17 +33,20 @@ internal sealed class LostDeliveries(MilenaClient client, MirrorTopic schedules,
         {
             var gaps = await context.Own.Admin.FindMirrorGapsAsync([target], cancellation);
             var sinceMs = gaps.Min(gap => (gap.Since - Margin)?.ToUnixTimeMilliseconds() ?? 0);
-            var text = Math.Max(0, sinceMs).ToString(CultureInfo.InvariantCulture);
-            await context.MarkTopicsAsync([target], SinceMark + schedules.Id, text, cancellation);
+            await StoreCheckAsync(
+                context,
+                target,
+                new() { ScheduleTopicId = schedules.Id, SinceMs = Math.Max(0, sinceMs) },
+                cancellation);
         }
     }
 
-    /// <summary>Completes the marked targets, once they and their schedule topics are cut over.</summary>
+    /// <summary>Runs the planned checks of targets, once they and their schedule topics are cut over.</summary>
     public static async Task<List<MirrorNote>> RepeatAsync(MirrorContext context, CancellationToken cancellation)
     {
         var notes = new List<MirrorNote>();
         var writable = context.Topics.Where(topic => topic.State is MirrorState.Switched or MirrorState.Returning);
-        var targets = writable.Where(topic => topic.IsForced && topic.Marks.Keys.Any(IsOwnMark)).ToList();
+        var targets = writable.Where(topic => topic.IsForced && topic.Progress.DeliveryChecks.Count > 0).ToList();
         if (targets.Count == 0)
         {
             return notes;
@@ -58,7 +56,7 @@ internal sealed class LostDeliveries(MilenaClient client, MirrorTopic schedules,
         scheduleTopics.RemoveAll(entry => entry.Topic.State < MirrorState.Switched);
         foreach (var (schedules, target) in PairWithTargets(scheduleTopics, targets))
         {
-            if (await RepeatOnceAsync(context, schedules, target, cancellation) is { } count)
+            if (await RepeatOnceAsync(context, schedules, target, cancellation) is > 0 and var count)
             {
                 var text = $"{count} of its last deliveries may be missing in {target.Name}. They cannot be "
                     + "repeated, because compaction has removed their schedules.";
@@ -69,38 +67,50 @@ internal sealed class LostDeliveries(MilenaClient client, MirrorTopic schedules,
         return notes;
     }
 
-    private static bool IsOwnMark(string name) =>
-        name.StartsWith(SinceMark, StringComparison.Ordinal)
-        || name.StartsWith(UncheckedMark, StringComparison.Ordinal);
-
     private static IEnumerable<(MirrorTopic Schedules, MirrorTopic Target)> PairWithTargets(
         List<(MirrorTopic Topic, string Target)> scheduleTopics, IEnumerable<MirrorTopic> targets) =>
         from entry in scheduleTopics
         join target in targets on entry.Target equals target.Name
         select (entry.Topic, target);
 
-    /// <returns>The number of deliveries that could not be checked; null for none.</returns>
-    private static async Task<string?> RepeatOnceAsync(
+    /// <returns>The number of deliveries that could not be checked.</returns>
+    private static async Task<int> RepeatOnceAsync(
         MirrorContext context, MirrorTopic schedules, MirrorTopic target, CancellationToken cancellation)
     {
-        if (!target.Marks.TryGetValue(SinceMark + schedules.Id, out var sinceMs))
+        var check = target.Progress.DeliveryChecks.Find(planned => planned.ScheduleTopicId == schedules.Id);
+        if (check is not { SinceMs: >= 0 })
         {
-            return target.Marks.GetValueOrDefault(UncheckedMark + schedules.Id);
+            return check?.UncheckedCount ?? 0;
         }
 
-        var since = DateTimeOffset.FromUnixTimeMilliseconds(long.Parse(sinceMs, CultureInfo.InvariantCulture));
+        var since = DateTimeOffset.FromUnixTimeMilliseconds(check.SinceMs);
         var deliveries = new LostDeliveries(context.Own, schedules, target, OffsetSpec.At(since));
         await deliveries.ReadTombstonesAsync(cancellation);
         await deliveries.RemoveArrivedAsync(cancellation);
         await deliveries.SendMissingAsync(cancellation);
-        var count = deliveries._missing.Count > 0 ? $"{deliveries._missing.Count}" : null;
-        var marks = new Dictionary<string, string?>
-        {
-            [SinceMark + schedules.Id] = null,
-            [UncheckedMark + schedules.Id] = count,
-        };
-        await context.MarkAsync(target, marks, cancellation);
+        var count = deliveries._missing.Count;
+        await StoreCheckAsync(
+            context, target, new() { ScheduleTopicId = schedules.Id, UncheckedCount = count }, cancellation);
         return count;
+    }
+
+    /// <summary>Replaces the target's check of a schedule topic. One that is done and complete is dropped.</summary>
+    private static Task StoreCheckAsync(
+        MirrorContext context,
+        MirrorTopic target,
+        MirrorTopicProgress.DeliveryCheck check,
+        CancellationToken cancellation)
+    {
+        return context.UpdateProgressAsync([target], ReplaceCheck, cancellation);
+
+        void ReplaceCheck(MirrorTopicProgress progress)
+        {
+            progress.DeliveryChecks.RemoveAll(other => other.ScheduleTopicId == check.ScheduleTopicId);
+            if (check.SinceMs >= 0 || check.UncheckedCount > 0)
+            {
+                progress.DeliveryChecks.Add(check);
+            }
+        }
     }
 
     private static string HashContent(byte[]? key, byte[]? value) =>

@@ -31,7 +31,7 @@ internal sealed class SiteRoleCopier : IMirrorCopier, IAsyncDisposable
             return;
         }
 
-        await LostDeliveries.MarkTargetsAsync(context, topics, cancellation);
+        await LostDeliveries.PlanChecksAsync(context, topics, cancellation);
         await _source.UpdateAsync(context, cancellation);
     }
 
@@ -41,7 +41,7 @@ internal sealed class SiteRoleCopier : IMirrorCopier, IAsyncDisposable
         var schedules = await ScheduleHandover.FindScheduleTopicsAsync(context, cancellation);
         var moving = topics.IntersectBy(schedules.Select(entry => entry.Topic.Name), topic => topic.Name);
         await SourceStandby.SupersedeLaterAsync(context, moving, cancellation);
-        await LostDeliveries.MarkTargetsAsync(context, topics, cancellation);
+        await LostDeliveries.PlanChecksAsync(context, topics, cancellation);
     }
 
     public async Task<IReadOnlyList<MirrorNote>> TakeOverAsync(MirrorContext context, CancellationToken cancellation)

@@ -13,11 +13,6 @@ internal sealed class SourceStandby
 {
     private const string EnabledSetting = "source.standby";
 
-    /// <summary>The mark of a topic that this mirror supersedes. No other mirror makes it active again.</summary>
-    private const string Mark = "source.superseded";
-    private const string Due = "due";
-    private const string Done = "done";
-
     private const int TopicsPerRequest = 200;
 
     /// <summary>Keeps a mirror without the permission from filling the source's audit log.</summary>
@@ -34,7 +29,7 @@ internal sealed class SourceStandby
     /// <summary>Has the topics superseded as soon as the source responds again.</summary>
     public static Task SupersedeLaterAsync(
         MirrorContext context, IEnumerable<MirrorTopic> topics, CancellationToken cancellation) =>
-        context.MarkTopicsAsync(topics, Mark, Due, cancellation);
+        StoreSupersessionAsync(context, topics, Supersession.Due, cancellation);
 
     /// <returns>False if the source lacks the setting, or the mirror may not change it.</returns>
     public static async Task<bool> TrySupersedeAsync(
@@ -46,10 +41,11 @@ internal sealed class SourceStandby
             return false;
         }
 
-        // The mark comes first, so that a cutover that fails at any point makes the source active again.
+        // This is stored first, so that a cutover that fails at any point makes the source active again.
         await SupersedeLaterAsync(context, [topic], cancellation);
         var denied = await WriteRoleAsync(context, [topic.Name], new(SiteRole.Superseded), cancellation);
-        await context.MarkTopicsAsync([topic], Mark, denied.Count == 0 ? Done : null, cancellation);
+        var result = denied.Count == 0 ? Supersession.Done : Supersession.None;
+        await StoreSupersessionAsync(context, [topic], result, cancellation);
         return denied.Count == 0;
     }
 
@@ -72,12 +68,12 @@ internal sealed class SourceStandby
         ForgetOldDenials(context.Time);
         var due = topics.FindAll(IsDue);
         var superseded = await SetRoleAsync(context, due, new(SiteRole.Superseded), cancellation);
-        await context.MarkTopicsAsync(superseded, Mark, Done, cancellation);
+        await StoreSupersessionAsync(context, superseded, Supersession.Done, cancellation);
 
         var toFollow = topics.Where(topic => topic.State == MirrorState.Following)
-            .Where(topic => topic.Marks.ContainsKey(Mark) || roles[topic.Name].Role == SiteRole.Active);
+            .Where(topic => IsSupersededHere(topic) || roles[topic.Name].Role == SiteRole.Active);
         var followed = await SetRoleAsync(context, toFollow, new(SiteRole.Followed), cancellation);
-        await context.MarkTopicsAsync(followed.Where(topic => topic.Marks.ContainsKey(Mark)), Mark, null, cancellation);
+        await StoreSupersessionAsync(context, followed.Where(IsSupersededHere), Supersession.None, cancellation);
 
         await ConfirmBrokersAsync(
             context, topics.FindAll(topic => !IsDue(topic) && !topic.IsBeingForced()), cancellation);
@@ -113,10 +109,18 @@ internal sealed class SourceStandby
 
     private static bool IsDue(MirrorTopic topic)
     {
-        var mark = topic.Marks.GetValueOrDefault(Mark);
-        var isRequested = mark == Due || topic.Marks.ContainsKey(FailoverMarks.Request);
-        return topic.HasLeftSource() && isRequested && mark != Done;
+        var supersession = (Supersession)topic.Progress.Supersession;
+        var isRequested = supersession == Supersession.Due || topic.Progress.HasFailover;
+        return topic.HasLeftSource() && isRequested && supersession != Supersession.Done;
     }
+
+    /// <summary>Whether this mirror supersedes the topic. No other mirror makes it active again.</summary>
+    private static bool IsSupersededHere(MirrorTopic topic) =>
+        (Supersession)topic.Progress.Supersession != Supersession.None;
+
+    private static Task StoreSupersessionAsync(
+        MirrorContext context, IEnumerable<MirrorTopic> topics, Supersession state, CancellationToken cancellation) =>
+        context.UpdateProgressAsync(topics, progress => progress.Supersession = (sbyte)state, cancellation);
 
     /// <returns>The topics for which the source refuses the change.</returns>
     private static async Task<List<string>> WriteRoleAsync(
@@ -141,9 +145,8 @@ internal sealed class SourceStandby
         return denied;
     }
 
-    /// <remarks>During a rolling upgrade, the controller may not know the setting yet.</remarks>
     private static bool IsRejection(ClientException error) =>
-        error.Code is ErrorCode.TopicAuthorizationFailed or ErrorCode.InvalidConfig or ErrorCode.PolicyViolation;
+        error.Code is ErrorCode.TopicAuthorizationFailed or ErrorCode.PolicyViolation;
 
     /// <summary>Tells the source's brokers that have just started that these topics are still theirs.</summary>
     private async Task ConfirmBrokersAsync(

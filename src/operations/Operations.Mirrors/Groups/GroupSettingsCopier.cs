@@ -34,7 +34,7 @@ internal sealed class GroupSettingsCopier : IMirrorCopier
         }
 
         var ledger = new Ledger<(string Group, string Name)>(
-            context, "group", key => [key.Group, key.Name], source, local, isComplete: errors.Count == 0);
+            context, CopyKind.GroupSetting, key => [key.Group, key.Name], source, local, isComplete: errors.Count == 0);
         var rejected = await ledger.ApplyAsync(
             ledger.Changes,
             change => context.Own.Admin.AlterConfigsAsync(

@@ -66,7 +66,7 @@ internal sealed class OffsetCopier : IMirrorCopier
         var copied = listed.Where(group => ShouldCopyGroup(context.Settings, group.Id)).ToList();
         _deletedOffsets.Retain(copied.Select(group => group.Id), context.Time);
         _positions.Retain(listed.Select(group => group.Id));
-        await SkippedRecords.UpdateMarksAsync(context, _positions, cancellation);
+        await SkippedRecords.StoreGroupsAsync(context, _positions, cancellation);
         await _positions.SaveRewindPointsAsync(context, cancellation);
         TrackCommitsOnBothSides(transfer.CommittedOnBothSides, context.Time);
         return
@@ -94,7 +94,7 @@ internal sealed class OffsetCopier : IMirrorCopier
         MirrorContext context, IReadOnlyList<MirrorTopic> topics, CancellationToken cancellation)
     {
         var transfer = await OffsetCut.RunAsync(context, topics, _positions, cancellation);
-        await SkippedRecords.UpdateMarksAsync(context, _positions, cancellation);
+        await SkippedRecords.StoreGroupsAsync(context, _positions, cancellation);
         transfer.ThrowIfIncomplete();
     }
 
@@ -118,7 +118,7 @@ internal sealed class OffsetCopier : IMirrorCopier
                 cancellation);
         }
 
-        await SkippedRecords.UpdateMarksAsync(context, _positions, cancellation);
+        await SkippedRecords.StoreGroupsAsync(context, _positions, cancellation);
         transfer.ThrowIfFailed();
 
         async Task<List<string>> CopyFinalAsync(List<LocalGroup> localGroups, bool areShare)

@@ -11,9 +11,6 @@ namespace Milena.Operations.Mirrors.Groups;
 /// </summary>
 internal static class OffsetCut
 {
-    /// <summary>The metadata key for a topic's initial partition count, set when the source adds partitions.</summary>
-    public const string FirstPartitionCount = "partitions.first";
-
     /// <summary>Applies the corrections to all groups of the local cluster.</summary>
     /// <param name="sealedTopics">The topics of a cutover, with their final ends.</param>
     /// <param name="positions">The groups that are held back; null to leave them as they are.</param>
@@ -103,9 +100,9 @@ internal static class OffsetCut
 
     private static int GetInitialPartitionCount(MirrorTopic topic)
     {
-        if (int.TryParse(topic.Marks.GetValueOrDefault(FirstPartitionCount), out var count))
+        if (topic.Progress.FirstPartitionCount >= 0)
         {
-            return count;
+            return topic.Progress.FirstPartitionCount;
         }
 
         return topic.SwitchOffsets.Count > 0 ? topic.SwitchOffsets.Count : topic.PartitionCount;

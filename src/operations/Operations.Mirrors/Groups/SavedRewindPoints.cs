@@ -1,19 +1,16 @@
-using System.Text.Json;
 using Milena.Client;
 using Milena.Model;
+using Milena.Protocol;
 using Milena.Wire;
 
 namespace Milena.Operations.Mirrors.Groups;
 
 /// <summary>
-/// Keeps each application's safe position in a mark of one of its repartition topics. The next supervisor cannot find
-/// one by itself while the application's results lag, which is when it needs one.
+/// Keeps each application's safe position in the progress of one of its repartition topics. The next supervisor cannot
+/// find one by itself while the application's results lag, which is when it needs one.
 /// </summary>
 internal sealed class SavedRewindPoints
 {
-    private const string Mark = "rewind.point";
-    private const int MaxMarkLength = 32_000;
-
     /// <summary>Limits the writes to the metadata. An older position only causes more repeats.</summary>
     private static readonly TimeSpan SaveInterval = TimeSpan.FromSeconds(10);
 
@@ -22,22 +19,15 @@ internal sealed class SavedRewindPoints
     /// <returns>The offsets of the group's inputs; null if none are saved.</returns>
     public static Dictionary<TopicPartition, long>? Find(TrackedGroup group, IEnumerable<MirrorTopic> topics)
     {
-        if (FindHolder(group, topics) is not { } topic || !topic.Marks.TryGetValue(Mark, out var text))
+        var progress = FindHolder(group, topics)?.Progress;
+
+        // A point from before a cutover and its failback would repeat all work since.
+        if (progress?.RewindPoint is not { } point || point.SwitchedAtMs != progress.SwitchedAtMs)
         {
             return null;
         }
 
-        var point = JsonSerializer.Deserialize<Point>(text)!;
-        if (point.LastCutover != topic.Marks.GetValueOrDefault(MirrorMarks.SwitchedAt))
-        {
-            return null;
-        }
-
-        var offsets =
-            from input in point.Offsets
-            from offset in input.Value
-            select (new TopicPartition(input.Key, offset.Key), offset.Value);
-        return offsets.ToDictionary();
+        return ToOffsets(point);
     }
 
     public async Task SaveAsync(MirrorContext context, IEnumerable<TrackedGroup> groups, CancellationToken cancellation)
@@ -50,11 +40,11 @@ internal sealed class SavedRewindPoints
                 continue;
             }
 
-            var saved = topic.Marks.GetValueOrDefault(Mark);
-            var text = FormatPoint(group, topic);
-            if (text != saved && (isDue || saved is null))
+            var saved = Find(group, [topic]);
+            var point = CreatePoint(group, topic);
+            if (saved is null || (isDue && !saved.ToHashSet().SetEquals(ToOffsets(point))))
             {
-                await context.MarkTopicsAsync([topic], Mark, text, cancellation);
+                await context.UpdateProgressAsync([topic], progress => progress.RewindPoint = point, cancellation);
             }
         }
 
@@ -68,18 +58,20 @@ internal sealed class SavedRewindPoints
         .IntersectBy(group.RepartitionTopics, topic => topic.Name)
         .MinBy(topic => topic.Name, StringComparer.Ordinal);
 
-    /// <returns>Null if the group reads too many partitions for a mark.</returns>
-    private static string? FormatPoint(TrackedGroup group, MirrorTopic topic)
-    {
-        var inputs = group.SafePosition!.GroupBy(offset => offset.Key.Topic)
-            .ExceptBy(group.RepartitionTopics, input => input.Key);
-        var offsets = inputs.ToDictionary(
-            input => input.Key,
-            input => input.ToDictionary(offset => offset.Key.Partition, offset => offset.Value.Offset));
-        var text = JsonSerializer.Serialize(new Point(topic.Marks.GetValueOrDefault(MirrorMarks.SwitchedAt), offsets));
-        return text.Length <= MaxMarkLength ? text : null;
-    }
+    private static Dictionary<TopicPartition, long> ToOffsets(MirrorTopicProgress.GroupPosition point) =>
+        point.Inputs.ToDictionary(input => new TopicPartition(input.Topic, input.Partition), input => input.Offset);
 
-    /// <param name="LastCutover">A point from before a cutover and its failback would repeat all work since.</param>
-    private sealed record Point(string? LastCutover, Dictionary<string, Dictionary<int, long>> Offsets);
+    private static MirrorTopicProgress.GroupPosition CreatePoint(TrackedGroup application, MirrorTopic topic)
+    {
+        var inputs =
+            from offset in application.SafePosition!
+            where !application.RepartitionTopics.Contains(offset.Key.Topic)
+            select new MirrorTopicProgress.InputOffset
+            {
+                Topic = offset.Key.Topic,
+                Partition = offset.Key.Partition,
+                Offset = offset.Value.Offset,
+            };
+        return new() { SwitchedAtMs = topic.Progress.SwitchedAtMs, Inputs = [.. inputs] };
+    }
 }

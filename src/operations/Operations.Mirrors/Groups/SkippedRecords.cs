@@ -7,21 +7,18 @@ namespace Milena.Operations.Mirrors.Groups;
 /// <remarks>Copied offsets do not show the gap, because they never lie before the start of a log.</remarks>
 internal static class SkippedRecords
 {
-    /// <summary>On a repartition topic: the group that lacks the results of its purged records.</summary>
-    private const string Mark = "skipped.by";
-
     /// <summary>Stores what the positions know, so that it outlasts the cutover and this supervisor.</summary>
-    public static async Task UpdateMarksAsync(
+    public static async Task StoreGroupsAsync(
         MirrorContext context, GroupPositions positions, CancellationToken cancellation)
     {
         var skipping = positions.ListSkippingGroups();
         foreach (var topic in context.FindLatestTopics().Where(topic => topic.State < MirrorState.Switched))
         {
-            var marked = topic.Marks.GetValueOrDefault(Mark);
+            var stored = topic.Progress.SkippingGroup;
             var group = skipping[topic.Name].FirstOrDefault();
-            if (group != marked && (group is not null || positions.HasReleasedOffsets(marked!)))
+            if (group != stored && (group is not null || positions.HasReleasedOffsets(stored!)))
             {
-                await context.MarkTopicsAsync([topic], Mark, group, cancellation);
+                await context.UpdateProgressAsync([topic], progress => progress.SkippingGroup = group, cancellation);
             }
         }
     }
@@ -31,9 +28,9 @@ internal static class SkippedRecords
         MirrorContext context, CancellationToken cancellation)
     {
         var notes = new List<MirrorNote>();
-        foreach (var topic in context.Topics.Where(topic => topic.IsForced && topic.Marks.ContainsKey(Mark)))
+        foreach (var topic in context.Topics.Where(topic => topic is { IsForced: true, Progress.SkippingGroup: not null }))
         {
-            var id = topic.Marks[Mark];
+            var id = topic.Progress.SkippingGroup!;
             var groups = await LocalGroup.ReadAsync(context.Own.Admin, [id], areShare: false, errors: [], cancellation);
             var isAccepted = groups.Exists(group => !group.Offsets.Values.Any(offset => offset.IsCopied));
             var text = $"It skips records that the source deleted from {topic.Name} before their results arrived. "

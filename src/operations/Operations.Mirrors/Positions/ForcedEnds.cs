@@ -1,14 +1,12 @@
-using System.Globalization;
 using Milena.Client;
 using Milena.Model;
 using Milena.Protocol;
-using Milena.Wire;
 
 namespace Milena.Operations.Mirrors.Positions;
 
 /// <summary>
 /// Stores and reads the end offsets that partitions had before a forced cutover aborted their open transactions. The
-/// offsets are kept in the topic's marks (key-value entries in the mirror's metadata).
+/// offsets are kept in the topic's progress.
 /// </summary>
 /// <remarks>
 /// A local abort marker may occupy the offset of the source's commit marker. So equal end offsets in both clusters do
@@ -16,13 +14,6 @@ namespace Milena.Operations.Mirrors.Positions;
 /// </remarks>
 internal static class ForcedEnds
 {
-    /// <summary>
-    /// The mark that holds the cutover id. The marks <c>switch.ends.N</c> hold comma-separated <c>END:STABLE</c> pairs.
-    /// </summary>
-    private const string Mark = "switch.ends";
-
-    private const int PartitionsPerMark = 500;
-    private const int TopicsPerRequest = 50;
     private const int MaxParallelFetches = 8;
 
     /// <summary>How far the clock of a leader may be behind the controller's.</summary>
@@ -31,23 +22,10 @@ internal static class ForcedEnds
     /// <returns>The end offsets by partition; null if the topic's last cutover did not store any.</returns>
     public static IReadOnlyList<LogEnds>? Find(MirrorTopic topic)
     {
-        if (!topic.Marks.TryGetValue(Mark, out var id) || id != topic.Marks.GetValueOrDefault(MirrorMarks.Switch))
-        {
-            return null;
-        }
-
-        var ends = new List<LogEnds>();
-        for (var chunk = 0; topic.Marks.GetValueOrDefault($"{Mark}.{chunk}") is { } text; chunk++)
-        {
-            foreach (var pair in text.Split(','))
-            {
-                var offsets = Array.ConvertAll(
-                    pair.Split(':'), number => long.Parse(number, CultureInfo.InvariantCulture));
-                ends.Add(new LogEnds(End: offsets[0], Stable: offsets[1]));
-            }
-        }
-
-        return ends;
+        var progress = topic.Progress;
+        return progress.ForcedCutoverId != Guid.Empty && progress.ForcedCutoverId == progress.CutoverId
+            ? progress.ForcedEnds.ConvertAll(end => new LogEnds(end.EndOffset, end.StableOffset))
+            : null;
     }
 
     /// <param name="topics">The sealed topics, with their final end offsets.</param>
@@ -63,29 +41,16 @@ internal static class ForcedEnds
             async (next, token) => ends[next.Topic.Name][next.Partition.Partition] =
                 await ReadEndsBeforeAbortsAsync(
                     context.Own, described[next.Topic.Name], next.Partition, next.Topic.Since - MaxClockSkew, token));
-        foreach (var topicChunk in topics.Chunk(TopicsPerRequest))
-        {
-            await context.ChangeAsync(
-                MirrorAction.Mark, new() { Topics = [.. topicChunk.Select(WithMarks)] }, cancellation);
-        }
+        await context.UpdateProgressAsync(topics, StoreEnds, cancellation);
 
-        AlterMirrorRequest.AlteredTopic WithMarks(MirrorTopic topic)
+        void StoreEnds(MirrorTopic topic, MirrorTopicProgress progress)
         {
-            var alteredTopic = MirrorContext.ToAlteredTopic(topic);
-            alteredTopic.Values =
+            progress.ForcedCutoverId = progress.CutoverId;
+            progress.ForcedEnds =
             [
-                new() { Name = Mark, Value = topic.Marks[MirrorMarks.Switch] },
                 .. ends[topic.Name].Select(
-                    end => string.Create(CultureInfo.InvariantCulture, $"{end.End}:{end.Stable}"))
-                    .Chunk(PartitionsPerMark)
-                    .Select(
-                        (pairs, chunk) => new AlterMirrorRequest.NamedValue
-                        {
-                            Name = $"{Mark}.{chunk}",
-                            Value = string.Join(',', pairs),
-                        }),
+                    end => new MirrorTopicProgress.PartitionEnd { EndOffset = end.End, StableOffset = end.Stable }),
             ];
-            return alteredTopic;
         }
     }
 

@@ -30,7 +30,7 @@ internal static class TrailingMarkers
 
             foreach (var (partition, position) in topic.Where(at => at.Key.Partition < description.Partitions.Count))
             {
-                var link = new PartitionLink(client, description, partition.Partition, lane: 0);
+                var link = new PartitionLink(client, description, partition.Partition, connectionSet: 0);
                 if (await HasNoRecordsAsync(link, position.Offset, ends[partition].End, cancellation))
                 {
                     drained.Add(partition);

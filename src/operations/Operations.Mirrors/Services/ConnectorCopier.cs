@@ -1,5 +1,6 @@
 using System.Text.Json.Nodes;
 using Milena.Client;
+using Milena.Model;
 using Milena.Operations.Mirrors.Back;
 using Milena.Operations.Services;
 using Milena.Wire;
@@ -22,15 +23,6 @@ public sealed class ConnectorCopier(Func<HttpClient?> openWorker) : IMirrorCopie
     private const string Held = "held";
     private const string Ready = "ready";
     private const string Returned = "returned";
-
-    /// <summary>The prefix of the mirror's metadata keys that record which connectors it has created.</summary>
-    private const string CopiedMarkPrefix = "connector:";
-
-    /// <summary>The value of such a key while the original is stopped, paused or deleted.</summary>
-    private const string Idle = "idle";
-
-    /// <summary>The value of such a key from a sink's failback until it is a copy again.</summary>
-    private const string Returning = "returning";
 
     /// <summary>The setting with the URL of a local Connect worker, for nodes that do not run one.</summary>
     private const string LocalWorkerUrlSetting = "connect.own.url";
@@ -82,7 +74,7 @@ public sealed class ConnectorCopier(Func<HttpClient?> openWorker) : IMirrorCopie
         foreach (var orphan in orphans)
         {
             notes.Add(new(orphan.Name, Orphan));
-            await MarkCopiedAsync(context, orphan.Name, isIdle: true, cancellation);
+            await StoreCopiedAsync(context, orphan.Name, isIdle: true, cancellation);
         }
 
         if (context.Topics.Any(topic => topic.State is MirrorState.Returning or MirrorState.HandingBack))
@@ -183,7 +175,7 @@ public sealed class ConnectorCopier(Func<HttpClient?> openWorker) : IMirrorCopie
     async Task IFailbackPrerequisite.HandBackAsync(
         MirrorContext context, IReadOnlyList<MirrorTopic> topics, CancellationToken cancellation)
     {
-        if (!context.Marks.Keys.Any(key => key.StartsWith(CopiedMarkPrefix, StringComparison.Ordinal)))
+        if (context.Stored.Connectors.IsEmpty)
         {
             return;
         }
@@ -192,7 +184,7 @@ public sealed class ConnectorCopier(Func<HttpClient?> openWorker) : IMirrorCopie
         var localWorker = CreateLocalService(localClient);
         var returns = new ConnectorReturn(context, topics, CreateSourceService(context), localWorker);
         var connectors = await ListedConnector.ListAsync(localWorker, cancellation);
-        var copies = connectors.Values.Where(connector => context.Marks.ContainsKey(CopiedMarkPrefix + connector.Name));
+        var copies = connectors.Values.Where(connector => context.Stored.Connectors.ContainsKey(connector.Name));
         foreach (var copy in copies)
         {
             try
@@ -201,8 +193,7 @@ public sealed class ConnectorCopier(Func<HttpClient?> openWorker) : IMirrorCopie
                 {
                     if (await new SinkReturn(context, localWorker).IsAffectedAsync(copy, topics, cancellation))
                     {
-                        var marks = new Dictionary<string, string?> { [CopiedMarkPrefix + copy.Name] = Returning };
-                        await context.MarkAsync(marks, cancellation);
+                        await context.SetConnectorStateAsync(copy.Name, CopiedConnectorState.Returning, cancellation);
                     }
                 }
                 else if (await returns.ReturnOffsetsAsync(copy, cancellation) is { } original && copy.Mark is null)
@@ -237,7 +228,7 @@ public sealed class ConnectorCopier(Func<HttpClient?> openWorker) : IMirrorCopie
         MirrorContext context, ListedConnector copy, JsonService localWorker, CancellationToken cancellation)
     {
         // The worker removes a ready mark as it starts the copy, so a repeated failover finds those that remain.
-        var isIdle = context.Marks.GetValueOrDefault(CopiedMarkPrefix + copy.Name) == Idle;
+        var isIdle = HasState(context, copy.Name, CopiedConnectorState.Idle);
         var mark = isIdle ? null : $"{Ready}:{ParseMark(copy, context)!.Value.Hash}:{context.Name}";
         if (mark != copy.Mark)
         {
@@ -255,7 +246,10 @@ public sealed class ConnectorCopier(Func<HttpClient?> openWorker) : IMirrorCopie
     }
 
     private static bool IsReturning(ListedConnector local, MirrorContext context) =>
-        local.Mark is null && context.Marks.GetValueOrDefault(CopiedMarkPrefix + local.Name) == Returning;
+        local.Mark is null && HasState(context, local.Name, CopiedConnectorState.Returning);
+
+    private static bool HasState(MirrorContext context, string name, CopiedConnectorState state) =>
+        context.Stored.Connectors.TryGetValue(name, out var stored) && stored == state;
 
     /// <summary>Makes the local connector follow the original's offsets again, for the next cutover.</summary>
     private static async Task FollowAgainAsync(
@@ -335,7 +329,7 @@ public sealed class ConnectorCopier(Func<HttpClient?> openWorker) : IMirrorCopie
             return DescribeNameConflict(original, copy);
         }
 
-        if (copy is null && context.Marks.ContainsKey(CopiedMarkPrefix + name))
+        if (copy is null && context.Stored.Connectors.ContainsKey(name))
         {
             // A deleted connector keeps its local offsets, which may be ahead of the source's.
             return new(name, "It was deleted here, and is not copied again.");
@@ -348,7 +342,7 @@ public sealed class ConnectorCopier(Func<HttpClient?> openWorker) : IMirrorCopie
             mark = (Held, original.Hash);
         }
 
-        await MarkCopiedAsync(context, name, isIdle: original.IsStopped || original.IsPaused, cancellation);
+        await StoreCopiedAsync(context, name, isIdle: original.IsStopped || original.IsPaused, cancellation);
         var (state, copiedHash) = mark!.Value;
         if (!original.IsStopped)
         {
@@ -381,14 +375,13 @@ public sealed class ConnectorCopier(Func<HttpClient?> openWorker) : IMirrorCopie
         }
     }
 
-    private static async Task MarkCopiedAsync(
+    private static async Task StoreCopiedAsync(
         MirrorContext context, string name, bool isIdle, CancellationToken cancellation)
     {
-        var key = CopiedMarkPrefix + name;
-        var value = isIdle ? Idle : "copied";
-        if (context.Marks.GetValueOrDefault(key) != value)
+        var state = isIdle ? CopiedConnectorState.Idle : CopiedConnectorState.Copied;
+        if (!HasState(context, name, state))
         {
-            await context.MarkAsync(new Dictionary<string, string?> { [key] = value }, cancellation);
+            await context.SetConnectorStateAsync(name, state, cancellation);
         }
     }
 
@@ -453,8 +446,8 @@ public sealed class ConnectorCopier(Func<HttpClient?> openWorker) : IMirrorCopie
     /// </summary>
     private static string DescribeError(ServiceException error, ListedConnector original, ListedConnector? copy)
     {
-        // The HTTP status does not identify a missing class, so match the message. The second wording is used by Kafka
-        // Connect and by Milena up to 0.3.0.
+        // The HTTP status does not identify a missing class, so match the message. The second wording is Kafka
+        // Connect's.
         if (error.Message.StartsWith("No connector class named", StringComparison.Ordinal)
             || error.Message.StartsWith("Failed to find any class", StringComparison.Ordinal))
         {

@@ -1,43 +1,14 @@
 using Milena.Client;
 using Milena.Model;
-using Milena.Wire;
 
 namespace Milena.Operations.Mirrors.Services;
 
 /// <summary>
-/// Copies each topic's <see cref="LogHistory"/>, so that a stored offset names the same record in both clusters. Forks
+/// Copies each topic's forks, so that a stored offset names the same record in both clusters. They
 /// travel ahead of the records, in both directions.
 /// </summary>
 internal static class ForkCopy
 {
-    /// <summary>
-    /// Gives the source's log id to the topics that were mirrored while a broker here could not store it. An id is
-    /// never changed, because stored offsets may name it.
-    /// </summary>
-    public static async Task<List<MirrorNote>> CopyMissingLogIdsAsync(
-        MirrorContext context, CancellationToken cancellation)
-    {
-        var sourceIds = context.Topics.Where(topic => topic.SourceTopicId != Guid.Empty)
-            .ToDictionary(topic => topic.Name, topic => topic.SourceTopicId);
-        var local = await context.Own.Admin.DescribeLogHistoriesAsync(sourceIds.Keys, cancellation);
-        var lacking = local.Values.Where(topic => topic.Value.LogId == topic.Value.TopicId).Select(topic => topic.Key);
-        var source = await context.Source.Admin.DescribeLogHistoriesAsync(lacking, cancellation);
-        foreach (var (topic, history) in source.Values.Where(entry => entry.Value.TopicId == sourceIds[entry.Key]))
-        {
-            try
-            {
-                await context.Own.Admin.AlterConfigAsync(
-                    ConfigResource.Topic(topic), LogHistory.IdSetting, Uuid.ToText(history.LogId), cancellation);
-            }
-            catch (ClientException e) when (e.Code == ErrorCode.InvalidConfig)
-            {
-                return [new MirrorNote("log ids", $"They are not copied yet. {e.Message}")];
-            }
-        }
-
-        return [];
-    }
-
     /// <summary>
     /// Adds the source's new forks. Never removes one, because local sinks may have offsets based on it.
     /// </summary>
@@ -51,7 +22,7 @@ internal static class ForkCopy
         foreach (var (topic, history) in local.Values)
         {
             await AddForksAsync(context.Own.Admin, topic, history.Forks, source[topic].Forks, cancellation);
-            if (IsMissingForks(source[topic].Forks, history.Forks))
+            if (history.Forks.All.ExceptBy(source[topic].Forks.All.Select(fork => fork.Id), fork => fork.Id).Any())
             {
                 notes.Add(new MirrorNote(
                     topic,
@@ -87,18 +58,7 @@ internal static class ForkCopy
         }
     }
 
-    private static bool IsMissingForks(TopicForks forks, TopicForks other) =>
-        forks.Union(other).ToString() != forks.ToString();
-
     private static Task AddForksAsync(
-        AdminClient admin, string topic, TopicForks forks, TopicForks added, CancellationToken cancellation)
-    {
-        if (!IsMissingForks(forks, added))
-        {
-            return Task.CompletedTask;
-        }
-
-        return admin.AlterConfigAsync(
-            ConfigResource.Topic(topic), TopicForks.Setting, forks.Union(added).ToString(), cancellation);
-    }
+        AdminClient admin, string topic, TopicForks forks, TopicForks added, CancellationToken cancellation) =>
+        forks.Includes(added) ? Task.CompletedTask : admin.AddForksAsync(topic, forks.Union(added), cancellation);
 }

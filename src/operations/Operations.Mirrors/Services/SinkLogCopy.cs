@@ -41,7 +41,7 @@ internal static class SinkLogCopy
 
     private static string GetTopic(JsonNode entry) => (string)entry["partition"]!["kafka_topic"]!;
 
-    /// <returns>Null from a worker that does not store logs: Kafka's, or one up to release 0.4.0.</returns>
+    /// <returns>Null from a worker that does not store logs, such as Kafka's.</returns>
     private static async Task<List<JsonNode>?> ReadEntriesAsync(
         JsonService worker, string path, CancellationToken cancellation)
     {

@@ -72,9 +72,16 @@ internal sealed class MirrorHost(MetadataStore metadata, ControllerClient contro
         var topics = image.Mirrors.TopicsOf(mirror.Name).Select(topic => new MirrorTopic(
             topic.Name, topic.Id, topic.SourceTopicId, image.FindTopic(topic.Id)?.Partitions.Length ?? 0, topic.State,
             topic.Epoch, topic.Since,
-            topic.IsForced, topic.IsPaused, topic.Note, topic.SwitchOffsets, topic.Marks, []));
+            topic.IsForced, topic.IsPaused, topic.Note, topic.SwitchOffsets, [])
+        {
+            Progress = topic.Progress,
+        });
         return new StoredMirror(
-            mirror.Name, mirror.Settings, mirror.SourceClusterId, mirror.IsSuspended, [.. topics], mirror.Deleted,
-            mirror.Marks);
+            mirror.Name, mirror.Settings, mirror.SourceClusterId, mirror.IsSuspended, [.. topics], mirror.Deleted)
+        {
+            Owner = mirror.Owner,
+            Connectors = mirror.Connectors,
+            Copies = mirror.Copies,
+        };
     }
 }

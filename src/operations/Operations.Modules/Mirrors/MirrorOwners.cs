@@ -15,14 +15,14 @@ namespace Milena.Operations.Modules.Mirrors;
 internal sealed class MirrorOwners(IAuthorizer authorizer, Requester? defaultOwner, MirrorHost host)
 {
     /// <returns>Null without an authorizer, and for a mirror that waits for an owner.</returns>
-    public Requester? FindOwner(MirrorSettings settings)
+    public Requester? FindOwner(string? storedOwner)
     {
         if (authorizer is AllowAllAuthorizer)
         {
             return null;
         }
 
-        return settings.Find(MirrorImage.OwnerSetting) is { } owner ? Requester.FromText(owner) : defaultOwner;
+        return storedOwner is null ? defaultOwner : Requester.FromText(storedOwner);
     }
 
     /// <summary>Brings <see cref="MirrorImage.OwnerProblem"/> up to date.</summary>
@@ -37,9 +37,9 @@ internal sealed class MirrorOwners(IAuthorizer authorizer, Requester? defaultOwn
                 var request = new AlterMirrorRequest
                 {
                     Mirror = mirror.Name,
-                    Action = (sbyte)MirrorAction.Mark,
+                    Action = (sbyte)MirrorAction.SetOwnerProblem,
                     SourceClusterId = mirror.SourceClusterId,
-                    Settings = [new() { Name = MirrorImage.OwnerProblemMark, Value = problem }],
+                    OwnerProblem = problem,
                 };
                 await host.ChangeAsync(request, cancellation);
             }
@@ -54,7 +54,7 @@ internal sealed class MirrorOwners(IAuthorizer authorizer, Requester? defaultOwn
         }
 
         var takeover = $"or become its owner: milena mirror resume {mirror.Name}";
-        if (FindOwner(mirror.Settings) is not { } owner)
+        if (FindOwner(mirror.Owner) is not { } owner)
         {
             return $"The mirror waits for an owner. Start the nodes with {NodeKeys.DefaultOwner}=User:NAME, {takeover}";
         }

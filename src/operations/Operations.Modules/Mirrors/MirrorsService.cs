@@ -215,7 +215,7 @@ internal sealed class MirrorsService(NodeContext node, LocalBroker broker)
                         mirror, _host, node.CreateClient(MirrorAuthorizer.ServiceName), node.Time, _logger));
                 if (isLeader && !_supervisors.ContainsKey(mirror.Name))
                 {
-                    var copiers = MirrorsModule.CreateCopiers(node, owners.FindOwner(mirror.Settings));
+                    var copiers = MirrorsModule.CreateCopiers(node, owners.FindOwner(mirror.Owner));
                     _supervisors[mirror.Name] = new MirrorSupervisor(link, copiers);
                     _supervisorsChanged.Notify();
                 }

@@ -21,9 +21,6 @@ internal sealed class StatementCopier(
     IReadOnlyDictionary<string, string> settings, Func<ISchemaRegistry> schemas, Requester? owner)
     : IMirrorCopier, IFailbackPrerequisite
 {
-    /// <summary>On a topic: the ids of its queries that are paused at the source, one on each line.</summary>
-    private const string PausedMark = "queries.paused";
-
     private readonly QueryOffsets _offsets = new();
     private StatementMirror? _mirror;
 
@@ -41,7 +38,7 @@ internal sealed class StatementCopier(
     {
         var notes = (await GetOrCreateMirror(context).CopyAsync(DescribeTopics(context), cancellation))
             .Select(note => new MirrorNote(note.Subject, note.Text, note.NeedsUser));
-        await MarkPausedQueriesAsync(context, cancellation);
+        await StorePausedQueriesAsync(context, cancellation);
         if (context.Topics.Any(topic => topic.State is MirrorState.Returning or MirrorState.HandingBack))
         {
             notes = notes.Append(
@@ -145,21 +142,20 @@ internal sealed class StatementCopier(
     /// <remarks>Before any other cutover, a query is paused at the source in order to move it.</remarks>
     private static string[] ListIdleQueries(MirrorTopic topic)
     {
-        var hasFailedOver = topic is { IsForced: true, State: >= MirrorState.Switched }
-            && topic.Marks.ContainsKey(FailoverMarks.Request);
-        return hasFailedOver && topic.Marks.TryGetValue(PausedMark, out var ids) ? ids.Split('\n') : [];
+        var hasFailedOver = topic is { IsForced: true, State: >= MirrorState.Switched, Progress.HasFailover: true };
+        return hasFailedOver ? [.. topic.Progress.PausedQueries] : [];
     }
 
     /// <summary>Stores which queries are paused, because a failover cannot ask the source.</summary>
-    private async Task MarkPausedQueriesAsync(MirrorContext context, CancellationToken cancellation)
+    private async Task StorePausedQueriesAsync(MirrorContext context, CancellationToken cancellation)
     {
         var paused = GetOrCreateMirror(context).ListPausedQueries();
         foreach (var topic in context.FindLatestTopics().Where(topic => topic.State == MirrorState.Following))
         {
-            var ids = paused.Contains(topic.Name) ? string.Join('\n', paused[topic.Name]) : null;
-            if (ids != topic.Marks.GetValueOrDefault(PausedMark))
+            var ids = paused[topic.Name].ToList();
+            if (!ids.SequenceEqual(topic.Progress.PausedQueries))
             {
-                await context.MarkTopicsAsync([topic], PausedMark, ids, cancellation);
+                await context.UpdateProgressAsync([topic], progress => progress.PausedQueries = ids, cancellation);
             }
         }
     }

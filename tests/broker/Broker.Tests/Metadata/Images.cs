@@ -41,6 +41,8 @@ internal static class Images
         LogDirs = [new Guid(id, 1, 0, new byte[8])],
     };
 
+    public static FeatureLevelRecord Level(short level) => new() { Name = "milena.version", FeatureLevel = level };
+
     public static TopicRecord Topic(string name, Guid id) => new() { Name = name, TopicId = id };
 
     public static PartitionRecord Partition(Guid topicId, int index, params int[] replicas) => new()

@@ -10,14 +10,17 @@ public sealed class FormerMemberTests
 {
     private const int OldEpoch = 7;
 
-    private static readonly int NewEpoch = RecoveryEpochs.ChooseNext(OldEpoch, firstNodeId: 1, checksum: 0);
+    /// <summary>The recovered log's epoch, and the recovery epoch that it records. 0.5.0 has recorded none.</summary>
+    public static TheoryData<int, int> Recoveries => new() { { OldEpoch + 1, OldEpoch + 1 }, { 2_000_007, 0 } };
 
-    [Fact]
-    public void A_recovered_replica_rejects_a_former_member_without_naming_or_adopting_an_epoch()
+    [Theory]
+    [MemberData(nameof(Recoveries))]
+    public void A_recovered_replica_rejects_a_former_member_without_naming_or_adopting_an_epoch(
+        int newEpoch, int recoveryEpoch)
     {
-        var replica = new MachineFixture(log: Batch(epoch: NewEpoch));
+        var replica = new MachineFixture(log: CreateRecoveredLog(newEpoch, recoveryEpoch));
 
-        var vote = replica.Ask<VoteResponse>(Vote(2, NewEpoch + 1, lastOffset: 99, lastEpoch: OldEpoch))!;
+        var vote = replica.Ask<VoteResponse>(Vote(2, newEpoch + 1, lastOffset: 99, lastEpoch: OldEpoch))!;
         var fetch = replica.Ask<FetchResponse>(Fetch(2, OldEpoch, offset: 1, lastEpoch: OldEpoch))!;
         var begin = replica.Ask<BeginQuorumEpochResponse>(CreateBeginEpochRequest(2, OldEpoch))!;
 
@@ -25,46 +28,84 @@ public sealed class FormerMemberTests
             [vote.ErrorCode, fetch.ErrorCode, begin.ErrorCode],
             error => Assert.Equal(ErrorCode.StaleControllerEpoch, error));
         Assert.Equal(0, vote.Topics.Count + fetch.Responses.Count + begin.Topics.Count);
-        Assert.Equal(NewEpoch, replica.Machine.Epoch);
+        Assert.Equal(newEpoch, replica.Machine.Epoch);
+    }
+
+    [Theory]
+    [MemberData(nameof(Recoveries))]
+    public void A_former_member_stops_at_any_request_of_the_recovered_quorum(int newEpoch, int recoveryEpoch)
+    {
+        var recovered = new MachineFixture(log: CreateRecoveredLog(newEpoch, recoveryEpoch));
+        recovered.AdvanceMs(2 * recovered.Settings.ElectionTimeoutMs);
+        var begin = CreateBeginEpochRequest(2, newEpoch);
+        begin.RecoveryEpoch = recoveryEpoch;
+        IRequestMessage[] requests =
+        [
+            QuorumProbe.CreateRequest(ClusterId, new ReplicaKey(-1, Guid.Empty), 2, [], recovered.Machine.Log.Lineage),
+            recovered.TakeSends<VoteRequest>()[0].Request,
+            begin,
+        ];
+
+        Assert.All(requests, request => AssertStops(replica => replica.Ask<IResponseMessage>(request)));
     }
 
     [Fact]
-    public void A_former_member_stops_at_any_message_of_the_recovered_quorum()
+    public void A_former_member_stops_at_a_rejection_and_at_a_recovered_epoch_in_a_response()
     {
-        var probe = QuorumProbe.CreateRequest(ClusterId, new ReplicaKey(-1, Guid.Empty), 2, [], NewEpoch);
-        Action<MachineFixture>[] inputs =
+        FetchResponse[] responses =
         [
-            replica => replica.Ask<BeginQuorumEpochResponse>(probe),
-            replica => replica.Ask<BeginQuorumEpochResponse>(CreateBeginEpochRequest(2, NewEpoch)),
-            replica => replica.Ask<VoteResponse>(Vote(2, NewEpoch + 1, lastOffset: 9, lastEpoch: NewEpoch)),
-            replica => replica.Respond(replica.TakeSends<FetchRequest>()[0], CreateFetchResponse(2, NewEpoch, 0)),
-            replica => replica.Respond(
-                replica.TakeSends<FetchRequest>()[0], new FetchResponse { ErrorCode = ErrorCode.StaleControllerEpoch }),
+            CreateFetchResponse(2, LogLineage.ChooseRecoveryEpoch(OldEpoch, checksum: 0), 0),
+            new() { ErrorCode = ErrorCode.StaleControllerEpoch },
         ];
-        foreach (var input in inputs)
-        {
-            var replica = new MachineFixture(log: Batch(epoch: OldEpoch));
-            replica.AdvanceMs(0);
 
-            Assert.Throws<FormerMemberException>(() => input(replica));
-            Assert.Equal(OldEpoch, replica.Machine.Epoch);
-        }
+        Assert.All(
+            responses,
+            response => AssertStops(replica => replica.Respond(replica.TakeSends<FetchRequest>()[0], response)));
     }
 
     [Fact]
     public void A_replica_with_an_empty_log_follows_the_recovered_quorum()
     {
-        var replica = new MachineFixture(voters: 0).Follow(leader: 2, NewEpoch);
+        var replica = new MachineFixture(voters: 0);
+        var begin = CreateBeginEpochRequest(2, 2_000_007);
+        begin.RecoveryEpoch = 2_000_007;
 
-        Assert.Equal(NewEpoch, replica.Machine.Epoch);
+        replica.Ask<BeginQuorumEpochResponse>(begin);
+
+        Assert.Equal(2_000_007, replica.Machine.Epoch);
     }
 
     [Fact]
     public void Survivors_that_recover_on_their_own_are_separated_too()
     {
-        var first = RecoveryEpochs.ChooseNext(OldEpoch + 100, firstNodeId: 1, checksum: 499_999);
-        var second = RecoveryEpochs.ChooseNext(OldEpoch, firstNodeId: 2, checksum: 0);
+        var first = LogLineage.ChooseRecoveryEpoch(OldEpoch, checksum: 1);
+        var second = LogLineage.ChooseRecoveryEpoch(OldEpoch, checksum: 2);
 
-        Assert.True(RecoveryEpochs.AreSeparated(first, second));
+        Assert.True(new LogLineage(first, LastEpoch: second + 5).IsLeftOutBy(new(second, second)));
+    }
+
+    [Fact]
+    public void Changed_voters_keep_the_recovery_epoch()
+    {
+        var voters = VoterSet.Of(VoterOf(1)).WithRecoveryEpoch(9).With(VoterOf(2)).Without(1);
+
+        Assert.Equal(9, VoterSet.FromRecord(voters.ToRecord())!.RecoveryEpoch);
+    }
+
+    private static byte[] CreateRecoveredLog(int epoch, int recoveryEpoch)
+    {
+        var voters = VoterSet.Of(VoterOf(1), VoterOf(2), VoterOf(3)).WithRecoveryEpoch(recoveryEpoch);
+        var batch = ControlRecords.ToBatch(nowMs: 0, voters.ToRecord());
+        RecordBatchHeader.SetLeaderEpoch(batch, epoch);
+        return batch;
+    }
+
+    private static void AssertStops(Action<MachineFixture> input)
+    {
+        var replica = new MachineFixture(log: Batch(epoch: OldEpoch));
+        replica.AdvanceMs(0);
+
+        Assert.Throws<FormerMemberException>(() => input(replica));
+        Assert.Equal(OldEpoch, replica.Machine.Epoch);
     }
 }

@@ -18,9 +18,10 @@ public sealed class QuorumProbeTests
         var replica = new MachineFixture();
 
         var response = replica.Ask<BeginQuorumEpochResponse>(
-            QuorumProbe.CreateRequest(clusterId, KeyOf(addressee), senderId: 2, [Moved], logEpoch: 5));
+            QuorumProbe.CreateRequest(
+                clusterId, KeyOf(addressee), senderId: 2, [Moved], new(RecoveryEpoch: 0, LastEpoch: 5)));
 
-        Assert.Equal(expected, QuorumProbe.ReadResult(response, logEpoch: 5));
+        Assert.Equal(expected, QuorumProbe.ReadResult(response));
         Assert.Equal((QuorumRole.Unattached, 0), (replica.Machine.Role, replica.Machine.Epoch));
     }
 
@@ -31,7 +32,7 @@ public sealed class QuorumProbeTests
     {
         var replica = new MachineFixture();
         replica.Ask<BeginQuorumEpochResponse>(
-            QuorumProbe.CreateRequest(clusterId, KeyOf(1), senderId: 2, [Moved], logEpoch: 0));
+            QuorumProbe.CreateRequest(clusterId, KeyOf(1), senderId: 2, [Moved], log: default));
 
         replica.AdvanceMs(2 * replica.Settings.ElectionTimeoutMs);
 

@@ -69,6 +69,8 @@ public sealed partial class AuthorizationTests
         DescribeCluster               Describe Cluster kafka-cluster                                      hidden
         DescribeLosses                Describe Cluster kafka-cluster                                      ClusterAuthorizationFailed
         AcknowledgeLosses             Alter Cluster kafka-cluster                                         ClusterAuthorizationFailed
+        DescribeLogHistories          Describe Topic secret                                               TopicAuthorizationFailed
+        AddForks                      AlterConfigs Topic secret                                           TopicAuthorizationFailed
         DescribeMirrors               Describe Cluster kafka-cluster                                      ClusterAuthorizationFailed
         AlterMirror                   Alter Cluster kafka-cluster                                         ClusterAuthorizationFailed
         CopyGroupOffsets              Read Group group                                                    GroupAuthorizationFailed

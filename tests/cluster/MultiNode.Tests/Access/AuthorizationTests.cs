@@ -72,6 +72,8 @@ public sealed partial class AuthorizationTests : IDisposable
         UpdateFeatures: Alter Cluster
         DescribeLosses: Describe Cluster
         AcknowledgeLosses: Alter Cluster
+        DescribeLogHistories: Describe Topic
+        AddForks: AlterConfigs Topic
         DescribeMirrors: Describe Cluster
         AlterMirror: Alter Cluster
         CopyGroupOffsets: Read Group, Read Topic
@@ -221,6 +223,8 @@ public sealed partial class AuthorizationTests : IDisposable
         (ApiKey.UpdateFeatures, 2, new UpdateFeaturesRequest()),
         (ApiKey.DescribeLosses, 0, new DescribeLossesRequest()),
         (ApiKey.AcknowledgeLosses, 0, new AcknowledgeLossesRequest()),
+        (ApiKey.DescribeLogHistories, 0, new DescribeLogHistoriesRequest { Topics = [Secret] }),
+        (ApiKey.AddForks, 0, new AddForksRequest { Topic = Secret }),
         (ApiKey.DescribeMirrors, 0, new DescribeMirrorsRequest()),
         (ApiKey.AlterMirror, 0, new AlterMirrorRequest()),
         (ApiKey.CopyGroupOffsets, 0, new CopyGroupOffsetsRequest { Groups = [new() { GroupId = Group }] }),

@@ -84,7 +84,7 @@ public sealed class NodeIdTests
     }
 
     [Fact]
-    public void A_cluster_id_starts_with_a_dash_only_for_compatibility_with_an_older_initial_voter()
+    public void A_cluster_id_never_starts_with_a_dash()
     {
         var random = new Random(1);
         var dashes = 0;
@@ -93,9 +93,8 @@ public sealed class NodeIdTests
             var first = InitialVoter(1, "a", random);
             var second = InitialVoter(2, "b", random);
             var text = $"1:{Uuid.ToText(first.DirectoryId)}\n2:{Uuid.ToText(second.DirectoryId)}";
-            var legacyClusterId = Uuid.ToText(new Guid(SHA256.HashData(Encoding.UTF8.GetBytes(text)).AsSpan(0, 16)));
-            dashes += legacyClusterId[0] == '-' ? 1 : 0;
-            Assert.Equal(legacyClusterId, InitialVoters.DeriveClusterId([first, second with { GivesIds = false }]));
+            var firstHash = Uuid.ToText(new Guid(SHA256.HashData(Encoding.UTF8.GetBytes(text)).AsSpan(0, 16)));
+            dashes += firstHash[0] == '-' ? 1 : 0;
             Assert.NotEqual('-', InitialVoters.DeriveClusterId([second, first])[0]);
         }
 

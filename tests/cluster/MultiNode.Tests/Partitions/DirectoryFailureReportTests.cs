@@ -3,6 +3,7 @@ using Akka.TestKit.Xunit2;
 using Microsoft.Extensions.Logging.Abstractions;
 using Microsoft.Extensions.Time.Testing;
 using Milena.Host;
+using Milena.Host.Services;
 using Milena.Metadata.Controller;
 using Milena.Metadata.Image;
 using Milena.Metadata.Log;
@@ -57,6 +58,7 @@ public sealed class DirectoryFailureReportTests() : TestKit(QuietSystem.LongTime
             {
                 BrokerId = 1,
                 ClusterId = ClusterId,
+                Features = [.. RegistrationService.GetSupportedFeatures(StaticSettings.Defaults)],
                 LogDirs = [.. _directories.OnlineIds],
             },
             default);

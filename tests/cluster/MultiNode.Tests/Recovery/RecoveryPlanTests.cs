@@ -1,3 +1,4 @@
+using Milena.Host.Membership;
 using Milena.Host.Recovery;
 using Milena.Metadata.Controller;
 using Milena.Metadata.Image;
@@ -52,13 +53,7 @@ public sealed class RecoveryPlanTests
     [InlineData(false, 1, "without any of its replicas")]
     public void What_a_partition_may_lack_is_recorded_as_a_loss(bool hasLog, int inSyncReplica, string? reason)
     {
-        var survivor = Enumerable.Range(1, 4)
-            .Select(id => new RegisterBrokerRecord
-            {
-                BrokerId = id,
-                Features = [new() { Name = "milena.version", MaxSupportedVersion = 6 }],
-            })
-            .Aggregate(Create(1, [inSyncReplica], logs: hasLog ? [CreateLog(5, 100)] : []), AddRecord);
+        var survivor = Create(1, [inSyncReplica], logs: hasLog ? [CreateLog(5, 100)] : []);
 
         var losses = new RecoveryPlan([survivor], forgetsLostNodes: false).Image.ListLosses().ToList();
 
@@ -86,6 +81,7 @@ public sealed class RecoveryPlanTests
         var metadata = first.Metadata with
         {
             End = new EpochEnd(plan.Snapshot.Epoch, plan.Snapshot.EndOffset),
+            Voters = VoterList.Encode(plan.Voters),
             Records = [.. ImageRecords.Of(plan.Image).Select(MetadataRecords.Encode)],
         };
 

@@ -10,7 +10,7 @@ public sealed class TopicForksTests
         List<long> ends = [.. Enumerable.Range(0, 2000).Select(partition => 5_000_000_000L + partition)];
 
         var forks = TopicForks.Parse(
-            TopicForks.None.Add(DateTimeOffset.UnixEpoch, ends).Add(DateTimeOffset.UnixEpoch, ends).ToString()).All;
+            TopicForks.None.Add(DateTimeOffset.UnixEpoch, ends).Add(DateTimeOffset.UnixEpoch, ends).ToSetting()).All;
 
         Assert.Equal(ends, forks[1].StartOffsets);
         Assert.Equal((ends[800], 0), (forks[0].GetStartOffset(800), forks[0].GetStartOffset(1999)));

@@ -62,8 +62,6 @@ public sealed class MirrorCommandTests(MilenaFixture milena) : CommandTest(milen
         Assert.Matches("(?m)^topics +paymnets +no +It matches no topic", status.Succeeded());
         Assert.Matches(@"(?m)^ssl.key.password +\(hidden\)$", status.Output);
         Assert.DoesNotContain(Secret, status.Output, StringComparison.Ordinal);
-        var stored = new ConfigResource(ConfigResourceType.Broker, "mirror:old");
-        await Assert.ThrowsAsync<ClientException>(() => Client.Admin.DescribeConfigsAsync(stored));
 
         // Paused topics can be drilled, but must be resumed before the cutover ("switch").
         (await RunAsync("mirror", "pause", "old", "orders,payments")).Succeeded();

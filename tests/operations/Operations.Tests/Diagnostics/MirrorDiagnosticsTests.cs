@@ -146,6 +146,5 @@ public sealed class MirrorDiagnosticsTests
 
     private static MirrorTopic Topic(string name, params MirrorPartition[] partitions) => new(
         name, Guid.Empty, Guid.Empty, partitions.Length, MirrorState.Following, 0, Start, false, false, null, [],
-        new Dictionary<string, string>(),
         partitions);
 }

@@ -1,6 +1,7 @@
 using Milena.Client;
 using Milena.Model;
 using Milena.Operations.Mirrors;
+using Milena.Protocol;
 using Milena.Support;
 
 namespace Milena.Operations.Tests.Mirrors;
@@ -103,6 +104,28 @@ public sealed class MirrorForkTests(TwoClusters clusters)
             MirrorEvents.Describe(await clusters.Target.StatusAsync(name)).Contains(Setting, StringComparison.Ordinal));
         Assert.Equal(forks, await GetForksAsync(Target, name));
         await Target.Admin.StopMirrorAsync(name, deleteTopics: true);
+    }
+
+    [Theory]
+    [InlineData(false, 3000)]
+    [InlineData(true, 1599)]
+    public async Task A_client_adds_and_reads_forks_also_by_the_settings_of_050(bool isRelease05, int offsetCount)
+    {
+        var name = $"forks-long-{isRelease05}";
+        await Source.Admin.CreateTopicAsync(name, 1);
+        var transport = new WatchedTransport
+        {
+            HiddenApis = isRelease05 ? [ApiKey.AddForks, ApiKey.DescribeLogHistories] : [],
+        };
+        await using var client = MilenaClient.Connect(transport, clusters.Source.BootstrapServers);
+        var forks = TopicForks.None.Add(DateTimeOffset.UnixEpoch, Enumerable.Repeat(long.MaxValue, 3000));
+
+        await client.Admin.AddForksAsync(name, forks, Wait.Token());
+        await clusters.Source.WaitForMetadataAsync();
+
+        var history = (await client.Admin.DescribeLogHistoriesAsync([name], Wait.Token()))[name];
+        Assert.Equal(offsetCount, Assert.Single(history.Forks.All).StartOffsets.Length);
+        Assert.Equal(forks.ToSetting(), await GetForksAsync(Source, name));
     }
 
     [Theory]

@@ -103,5 +103,5 @@ public sealed class MirrorHealthTests
             new MirrorDescription("old", new Dictionary<string, string?>(), "cluster", false, topics, rounds));
 
     private static MirrorTopic Topic(MirrorState state, params MirrorPartition[] reported) =>
-        new("orders", Guid.Empty, Guid.Empty, 1, state, 0, default, false, false, null, [], new Dictionary<string, string>(), reported);
+        new("orders", Guid.Empty, Guid.Empty, 1, state, 0, default, false, false, null, [], reported);
 }

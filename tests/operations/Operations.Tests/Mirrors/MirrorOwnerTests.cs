@@ -74,8 +74,8 @@ public sealed class MirrorOwnerTests : IAsyncLifetime
         await WaitForFailureAsync(target, "lacks Alter");
         await target.Admin.BeginMirrorSwitchAsync(Mirror, ["orders"], now: false, Wait.Timeout, validateOnly: true);
         await target.Admin.SwitchMirrorAsync(Mirror, ["orders"], now: false, Wait.Timeout);
-        var settings = (await target.Admin.DescribeMirrorsAsync(Mirror))[0].Settings;
-        Assert.EndsWith("User:ANONYMOUS", settings["owner"], StringComparison.Ordinal);
+        var owner = (await target.Admin.DescribeMirrorsAsync(Mirror))[0].Owner;
+        Assert.EndsWith("User:ANONYMOUS", owner, StringComparison.Ordinal);
     }
 
     [SkippableFact]

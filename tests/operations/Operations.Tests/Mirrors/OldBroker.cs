@@ -116,7 +116,7 @@ internal sealed class OldBroker : IDisposable
                 ApiKey.Fetch => 11,
                 ApiKey.ListOffsets => 5,
                 ApiKey.Metadata => 9,
-                ApiKey.DescribeTopicPartitions or ApiKey.DescribeCluster => -1,
+                ApiKey.DescribeTopicPartitions or ApiKey.DescribeCluster or ApiKey.DescribeLogHistories => -1,
                 _ => BinaryPrimitives.ReadInt16BigEndian(entry[MaxVersionPosition..]),
             };
             BinaryPrimitives.WriteInt16BigEndian(entry[MaxVersionPosition..], (short)highest);

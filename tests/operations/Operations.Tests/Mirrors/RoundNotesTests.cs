@@ -36,5 +36,5 @@ public sealed class RoundNotesTests
     }
 
     private static MirrorTopic Topic(MirrorState state) =>
-        new("orders", Guid.Empty, Guid.Empty, 1, state, 0, default, false, false, null, [], new Dictionary<string, string>(), []);
+        new("orders", Guid.Empty, Guid.Empty, 1, state, 0, default, false, false, null, [], []);
 }

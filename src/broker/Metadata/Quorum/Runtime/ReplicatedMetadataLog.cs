@@ -346,16 +346,16 @@ public sealed class ReplicatedMetadataLog : IMetadataLog
         var self = _configuration.Self;
         var addressee = new ReplicaKey(peer.Id, directoryId);
         int senderId;
-        int logEpoch;
+        LogLineage lineage;
         lock (_lock)
         {
             senderId = _machine.IsVoter ? self.Key.Id : -1;
-            logEpoch = _machine.Log.LastEpoch;
+            lineage = _machine.Log.Lineage;
         }
 
-        var probe = QuorumProbe.CreateRequest(self.ClusterId, addressee, senderId, self.Endpoints, logEpoch);
+        var probe = QuorumProbe.CreateRequest(self.ClusterId, addressee, senderId, self.Endpoints, lineage);
         var timeout = TimeSpan.FromMilliseconds(_configuration.Settings.RequestTimeoutMs);
-        return QuorumProbe.ReadResult(await _transport.SendAsync(peer, probe, timeout), logEpoch);
+        return QuorumProbe.ReadResult(await _transport.SendAsync(peer, probe, timeout));
     }
 
     /// <summary>Hands over leadership if this replica leads, then flushes and closes the log.</summary>

@@ -1,4 +1,4 @@
-api 1000 DescribeMirrors 0-0 flexible 0+
+api 1000 DescribeMirrors 0-1 flexible 0+
 
 request
   Mirror string 0+ null 0+ = null                             # the mirror, null for all
@@ -10,6 +10,7 @@ response
     Name string 0+                                            # the mirror
     SourceClusterId string 0+                                 # the cluster that it follows
     IsPaused bool 0+                                          # whether all of it is paused
+    Owner string 1+ null 1+ = null ignorable                  # who last started or changed it; null without an authorizer
     Settings []Setting 0+                                     # one entry a setting
       Name string 0+                                          # the setting
       Value string 0+ null 0+                                 # its value, null for a secret
@@ -25,9 +26,10 @@ response
       IsPaused bool 0+                                        # whether it or its mirror is paused
       Note string 0+ null 0+                                  # what people should know about the state, null for nothing
       SwitchOffsets []int64 0+                                # the end offsets at the switch, by partition
-      Marks []Mark 0+                                         # one entry a fact that the supervisor has stored
-        Name string 0+                                        # the fact
+      Marks []Mark 0 ignorable                                # its progress as text, one entry a field
+        Name string 0+                                        # the field
         Value string 0+                                       # its value
+      Progress bytes 1+ ignorable                             # a MirrorTopicProgress
       Partitions []DescribedPartition 0+                      # one entry a partition that this broker leads
         Index int32 0+                                        # the partition
         SourceEndOffset int64 0+                              # the source's high watermark, -1 if unknown

@@ -231,14 +231,7 @@ public sealed class BrokerAndProducerIdTests
             new() { Name = "PLAINTEXT", Host = "node1", Port = 9092 },
             new() { Name = BrokerEndPoint.ClusterListener, Host = host, Port = port }
         ],
-        Features =
-        [
-            .. Features.Supported.Select(
-                feature => new BrokerRegistrationRequest.Feature
-                {
-                    Name = feature.Name, MinSupportedVersion = feature.Min, MaxSupportedVersion = feature.Max
-                })
-        ],
+        Features = Decisions.BrokerFeatures(),
     };
 
     private static Decision Register(MetadataImage image, BrokerRegistrationRequest request) =>

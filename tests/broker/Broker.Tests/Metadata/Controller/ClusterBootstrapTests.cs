@@ -23,7 +23,12 @@ public sealed class ClusterBootstrapTests
         string? release, string features, int metadata, int transactions, int eligibleLeaders, int shares)
     {
         var context = Decisions.Context() with { InitialFeatures = InitialFeatures.Choose(release, features) };
-        var request = new BrokerRegistrationRequest { BrokerId = 1, ClusterId = "cluster" };
+        var request = new BrokerRegistrationRequest
+        {
+            BrokerId = 1,
+            ClusterId = "cluster",
+            Features = Decisions.BrokerFeatures(),
+        };
         var image = Images.Of(
             [.. RegisterBrokerDecision.Decide(MetadataImage.Empty, request, context, 42, "cluster").Records]);
         string[] names =

@@ -9,8 +9,6 @@ namespace Milena.Broker.Tests.Metadata.Controller;
 public sealed class ConfigEffectTests
 {
     private const string Unclean = "unclean.leader.election.enable";
-    private const string ListenerLimit = "listener.name.apps.max.connections";
-
     private static readonly ConfigResource Orders = ConfigResource.Topic("orders");
 
     [Theory]
@@ -40,56 +38,33 @@ public sealed class ConfigEffectTests
     }
 
     [Theory]
-    [InlineData(false, "MkU3OEVBNTcwNTJENDM2Qg", ErrorCode.InvalidConfig)]
-    [InlineData(true, "MkU3OEVBNTcwNTJENDM2Qg", ErrorCode.None)]
-    [InlineData(true, "orders", ErrorCode.InvalidConfig)]
-    public void A_log_id_must_be_a_topic_id_and_requires_upgraded_brokers(bool isUpgraded, string id, ErrorCode error)
+    [InlineData("MkU3OEVBNTcwNTJENDM2Qg", ErrorCode.None)]
+    [InlineData("orders", ErrorCode.InvalidConfig)]
+    public void A_log_id_must_be_a_topic_id(string id, ErrorCode error)
     {
-        var broker = Images.Broker(1);
-        broker.Features = isUpgraded ? [new() { Name = "milena.version", MaxSupportedVersion = 5 }] : [];
-        var image = Images.Of(broker, Images.Topic("orders", Images.Orders), Images.Partition(Images.Orders, 0, 1));
+        var image = Images.Of(Images.Topic("orders", Images.Orders), Images.Partition(Images.Orders, 0, 1));
 
         Assert.Equal(error, SetConfig(image, Orders, "milena.log.id", id).Error);
     }
 
     [Fact]
-    public void A_cluster_wide_listener_limit_requires_all_brokers_to_be_upgraded()
+    public void Forks_keep_the_offsets_that_their_setting_is_too_short_for()
     {
-        var upgraded = Images.Broker(1);
-        upgraded.Features = [new() { Name = "milena.version", MaxSupportedVersion = 5 }];
-        var mixed = Images.Of(upgraded, Images.Broker(2));
-        Assert.Equal(ErrorCode.InvalidConfig, SetConfig(mixed, ConfigResource.AllBrokers, ListenerLimit, "5").Error);
-        Assert.Equal(ErrorCode.None, SetConfig(mixed, ConfigResource.Broker(2), ListenerLimit, "5").Error);
-        Assert.Equal(
-            ErrorCode.None, SetConfig(Images.Of(upgraded), ConfigResource.AllBrokers, ListenerLimit, "5").Error);
-    }
-
-    [Theory]
-    [InlineData(false, ErrorCode.InvalidConfig)]
-    [InlineData(true, ErrorCode.None)]
-    public void A_key_index_requires_all_registered_brokers_to_be_upgraded(bool isUpgraded, ErrorCode expected)
-    {
-        var first = Images.Broker(1);
-        var second = Images.Broker(2, fenced: true);
-        first.Features = [new() { Name = "milena.version", MaxSupportedVersion = 5 }];
-        second.Features = isUpgraded ? first.Features : [];
-        var image = Images.Of(
-            first, second, Images.Topic("orders", Images.Orders), Images.Partition(Images.Orders, 0, 1));
-        var request = new CreateTopicsRequest
+        List<long> ends = [.. Enumerable.Repeat(long.MaxValue, 5000)];
+        var request = new AddForksRequest
         {
-            Topics = [new() { Name = "events", NumPartitions = 2, ReplicationFactor = 1 }],
+            Topic = "orders",
+            Forks = [new() { Id = TopicForks.MinId, StartOffsets = ends }],
         };
-        request.Topics[0].Configs = [new() { Name = KeyIndexes.Setting, Value = "true" }];
-        var decision = CreateTopicsDecision.Decide(image, request, Decisions.Context() with { NewId = Guid.NewGuid });
+        var image = Images.Of(Images.Topic("orders", Images.Orders), Images.Partition(Images.Orders, 0, 1));
+        image = image.Apply([.. ForkDecisions.Add(image, request).Records]);
+        Assert.Empty(ForkDecisions.Add(image, request).Records);
 
-        var created = ((CreateTopicsResponse)decision.Response).Topics[0];
-        Assert.Equal(expected, created.ErrorCode);
-        Assert.Equal(
-            !isUpgraded,
-            created.ErrorMessage?.Contains("broker 2 runs an earlier version", StringComparison.Ordinal) == true);
-        Assert.Equal(expected, SetConfig(image, Orders, KeyIndexes.Setting, "true").Error);
-        Assert.Equal(ErrorCode.None, SetConfig(image, Orders, KeyIndexes.Setting, "false").Error);
-        Assert.Equal(ErrorCode.None, SetConfig(image, Orders, "milena.key.partitioner", "murmur2").Error);
+        var shown = image.FindTopic("orders")!.History.Forks.ToSetting();
+        var topic = SetConfig(image, Orders, "milena.forks", $"{shown};2000000000:7").Image.FindTopic("orders")!;
+
+        Assert.Equal([ends, [7]], topic.History.Forks.All.Select(fork => fork.StartOffsets.ToList()));
+        Assert.Equal(2, topic.Partitions[0].LeaderEpoch);
     }
 
     [Theory]

@@ -1,10 +1,24 @@
 using Milena.Metadata.Controller;
+using Milena.Metadata.Releases;
+using Milena.Model;
+using Milena.Protocol;
 using Milena.Settings;
 
 namespace Milena.Broker.Tests.Metadata.Controller;
 
 internal static class Decisions
 {
+    /// <summary>What a broker of this release registers, or one of the release with that level.</summary>
+    public static List<BrokerRegistrationRequest.Feature> BrokerFeatures(short level = ReleaseFeatures.Current) =>
+    [
+        .. Features.Supported.Concat(ReleaseFeatures.Registered).Select(feature => new BrokerRegistrationRequest.Feature
+        {
+            Name = feature.Name,
+            MinSupportedVersion = feature.Min,
+            MaxSupportedVersion = feature.Name == ReleaseLevels.Feature ? level : feature.Max,
+        }),
+    ];
+
     /// <summary>Creates a controller context with deterministic random numbers and ids.</summary>
     public static ControllerContext Context(StaticSettings? settings = null)
     {

@@ -279,7 +279,7 @@ public sealed class EligibleLeaderTests
             IncarnationId = Guid.NewGuid(),
             PreviousBrokerEpoch = previousEpoch,
             LogDirs = hasWipedDisk ? [Images.Payments] : [.. _image.Brokers[broker].LogDirectories],
-            Features = [new() { Name = Features.EligibleLeadersName, MaxSupportedVersion = 1 }],
+            Features = Decisions.BrokerFeatures(ReleaseLevels.Release05),
         };
         var decision = RegisterBrokerDecision.Decide(
             _image, request, Decisions.Context(), nextOffset: 100 + broker, "cluster");

@@ -114,14 +114,14 @@ public sealed class FeatureUpdateTests
             BrokerId = 2,
             ClusterId = "cluster",
             IncarnationId = Images.Orders,
-            Features = [new() { Name = "metadata.version", MinSupportedVersion = 7, MaxSupportedVersion = 30 }],
+            Features = Decisions.BrokerFeatures(),
         };
         var image = Images.Of(Images.Broker(1), new FeatureLevelRecord { Name = "another.version", FeatureLevel = 1 });
         request.Features.Add(new() { Name = "another.version", MinSupportedVersion = 0, MaxSupportedVersion = 1 });
         var decision = RegisterBrokerDecision.Decide(image, request, Decisions.Context(), nextOffset: 42, "cluster");
         Assert.Equal(ErrorCode.None, ((BrokerRegistrationResponse)decision.Response).ErrorCode);
         Assert.Empty(decision.Records.OfType<FeatureLevelRecord>());
-        request.Features.RemoveAt(1);
+        request.Features.RemoveAt(request.Features.Count - 1);
         var rejected = RegisterBrokerDecision.Decide(image, request, Decisions.Context(), nextOffset: 42, "cluster");
         Assert.Equal(ErrorCode.UnsupportedVersion, ((BrokerRegistrationResponse)rejected.Response).ErrorCode);
     }

@@ -1,7 +1,6 @@
 using Milena.Metadata.Controller;
 using Milena.Metadata.Image;
 using Milena.Metadata.Log;
-using Milena.Metadata.Releases;
 using Milena.Metadata.Snapshots;
 using Milena.Model;
 using Milena.Protocol;
@@ -75,15 +74,13 @@ public sealed class LossDecisionTests
     }
 
     [Fact]
-    public void A_loss_waits_for_the_last_broker_and_then_keeps_earlier_releases_out()
+    public void A_loss_waits_for_the_last_broker()
     {
         var mixed = CreateCluster(6, 5);
         Assert.Equal(mixed.Offset, Report(mixed, Images.Orders, offset: 5).Offset);
         Assert.Empty(ElectUncleanly(mixed).Losses.All);
 
-        var image = Report(CreateCluster(6, 6), Images.Orders, offset: 5);
-
-        Assert.Equal(ReleaseLevels.Release06, image.Features[ReleaseLevels.Feature]);
+        Assert.Single(Report(CreateCluster(6, 6), Images.Orders, offset: 5).Losses.All);
     }
 
     [Fact]
@@ -121,6 +118,7 @@ public sealed class LossDecisionTests
     private static MetadataImage CreateCluster(short firstLevel, short secondLevel) => Images.Of(
         CreateBroker(1, firstLevel),
         CreateBroker(2, secondLevel),
+        new FeatureLevelRecord { Name = ReleaseLevels.Feature, FeatureLevel = Math.Min(firstLevel, secondLevel) },
         Images.Topic("orders", Images.Orders),
         Images.Partition(Images.Orders, 0, 1, 2));
 
@@ -138,8 +136,7 @@ public sealed class LossDecisionTests
             BrokerId = 1,
             Losses = [new() { TopicId = topicId, FirstOffset = offset, EndOffset = offset + 1, Reason = "a bad CRC" }],
         };
-        var records = LossDecisions.Report(image, request).Records;
-        return image.Apply([.. ReleaseDecisions.AddLevelRecords(image, records, Decisions.Context())]);
+        return image.Apply([.. LossDecisions.Report(image, request).Records]);
     }
 
     private static MetadataImage ElectUncleanly(MetadataImage cluster)

@@ -1,6 +1,6 @@
-using System.Globalization;
 using Milena.Metadata.Controller;
 using Milena.Metadata.Image;
+using Milena.Metadata.Migrations;
 using Milena.Metadata.Snapshots;
 using Milena.Model;
 using Milena.Protocol;
@@ -15,6 +15,8 @@ namespace Milena.Broker.Tests.Metadata.Controller;
 /// </summary>
 public sealed class MirrorIdentityTests
 {
+    private const int LeaderEpochGap = MirrorTopicProgress.LeaderEpochGap;
+
     public static TheoryData<int> Seeds => [.. Enumerable.Range(0, TestProfile.IsNightly ? 500 : 20)];
 
     [Theory]
@@ -34,7 +36,7 @@ public sealed class MirrorIdentityTests
             sites.Add(site);
             for (var steps = random.Next(6); steps > 0; steps--)
             {
-                source.Elect(random.Next(MirrorMarks.LeaderEpochGap / 2));
+                source.Elect(random.Next(LeaderEpochGap / 2));
                 site.MarkEpochOf(source);
                 Assert.True(site.Epochs.Min() > source.Epochs.Max());
                 site.Restart();
@@ -42,7 +44,7 @@ public sealed class MirrorIdentityTests
             }
 
             // The mirror never learns of these elections.
-            source.Elect(random.Next(MirrorMarks.LeaderEpochGap / 2));
+            source.Elect(random.Next(LeaderEpochGap / 2));
             site.CutOver();
             Assert.Equal(site.Epochs, site.Image.Mirrors.FirstEpochs.Values.Single());
             site.Stop();
@@ -119,7 +121,7 @@ public sealed class MirrorIdentityTests
         site.CutOver();
         Assert.All(
             site.Epochs,
-            epoch => Assert.InRange(epoch, MirrorMarks.LeaderEpochGap, int.MaxValue - MirrorMarks.LeaderEpochGap));
+            epoch => Assert.InRange(epoch, LeaderEpochGap, int.MaxValue - LeaderEpochGap));
     }
 
     /// <summary>The controller of a cluster with one topic.</summary>
@@ -129,7 +131,7 @@ public sealed class MirrorIdentityTests
             Decisions.Context() with { ClusterId = clusterId, Random = new Random(seed) };
         private string _sourceId = "";
 
-        public MetadataImage Image { get; private set; } = Images.Of(Broker());
+        public MetadataImage Image { get; private set; } = Images.Of(Images.Broker(1));
 
         public int? Slot => MirrorIdentities.SlotOf(Image);
 
@@ -158,7 +160,7 @@ public sealed class MirrorIdentityTests
         public void Restart()
         {
             Image = Images.Of([.. ImageRecords.Of(Image)]);
-            Image = Image.Apply([.. MirrorIdentities.Reconcile(Image, _context)]);
+            Image = Image.Apply([.. MirrorSlotUpgrade.Reconcile(Image, _context)]);
         }
 
         public void StartMirror(string sourceId, bool validateOnly = false)
@@ -184,7 +186,7 @@ public sealed class MirrorIdentityTests
                 new() { Topics = [new() { Name = "orders", Partitions = 2, Epoch = source.Epochs.Max() }] });
             if (isEarlierVersion)
             {
-                Image = Image.Apply([.. MirrorRecords.Write(Image, Mirrored with { Marks = [] })]);
+                Image = Image.Apply([.. MirrorRecords.Write(Image, Mirrored with { Progress = new() })]);
                 SetEpochs(_ => 0);
                 ForgetSlot();
                 if (source.Slot is not null || source.Epochs.Max() > 0)
@@ -200,15 +202,10 @@ public sealed class MirrorIdentityTests
         public void MarkEpochOf(Site source)
         {
             var topic = CreateAlteredTopic();
-            topic.Values =
-            [
-                new()
-                {
-                    Name = MirrorMarks.SourceLeaderEpoch,
-                    Value = source.Epochs.Max().ToString(CultureInfo.InvariantCulture),
-                },
-            ];
-            Alter(MirrorAction.Mark, new() { Topics = [topic] });
+            topic.ExpectedProgress = Mirrored.Progress.Encode();
+            topic.Progress = Mirrored.Progress.With(
+                progress => progress.SourceLeaderEpoch = source.Epochs.Max()).Encode();
+            Alter(MirrorAction.SetProgress, new() { Topics = [topic] });
         }
 
         public void CutOver()
@@ -220,13 +217,6 @@ public sealed class MirrorIdentityTests
         }
 
         public void Stop() => Alter(MirrorAction.Stop, new());
-
-        private static RegisterBrokerRecord Broker()
-        {
-            var broker = Images.Broker(1);
-            broker.Features = [new() { Name = "milena.version", MaxSupportedVersion = 5 }];
-            return broker;
-        }
 
         private AlterMirrorRequest.AlteredTopic CreateAlteredTopic() =>
             new() { Name = "orders", TopicId = Topic.Id, Epoch = Mirrored.Epoch };

@@ -10,18 +10,9 @@ namespace Milena.Broker.Tests.Metadata.Controller;
 public sealed class MirrorStateTests
 {
     private readonly ControllerContext _context = Decisions.Context();
-    private MetadataImage _image = Images.Of(Upgraded(1));
+    private MetadataImage _image = Images.Of(Images.Broker(1), Images.Level(6));
 
     private MirroredTopic Orders => _image.Mirrors.Topics.Values.Single();
-
-    [Fact]
-    public void No_mirror_starts_while_a_broker_runs_a_version_without_mirrors()
-    {
-        _image = _image.Apply(Images.Broker(2, fenced: true));
-        Assert.Equal(ErrorCode.UnsupportedVersion, Start());
-        _image = _image.Apply(Upgraded(2));
-        Assert.Equal(ErrorCode.None, Start());
-    }
 
     [Theory]
     [InlineData("bootstrap.servers", "source:9092,other:9092")]
@@ -75,6 +66,37 @@ public sealed class MirrorStateTests
     }
 
     [Fact]
+    public void Progress_is_replaced_only_if_it_is_the_expected_one()
+    {
+        StartWithTopic(partitions: 1);
+        var seen = Orders.Progress;
+
+        Assert.Equal(ErrorCode.None, SetProgress(progress => progress.SkippingGroup = "first"));
+        Assert.Equal(ErrorCode.InvalidUpdateVersion, SetProgress(progress => progress.FirstPartitionCount = 1));
+        Assert.Equal("first", Orders.Progress.SkippingGroup);
+
+        ErrorCode SetProgress(Action<MirrorTopicProgress> change) => AlterMirror(
+            MirrorAction.SetProgress,
+            new()
+            {
+                Topics =
+                    [new() { TopicId = Orders.Id, ExpectedProgress = seen.Encode(), Progress = seen.With(change).Encode() }],
+            });
+    }
+
+    [Fact]
+    public void A_failover_of_release_050_names_its_id_in_a_setting()
+    {
+        StartWithTopic(partitions: 1);
+        var id = new AlterMirrorRequest.Setting { Name = "failover.request", Value = "22222222000000000000000000000002" };
+
+        AlterMirror(
+            MirrorAction.Switch, new() { Topics = [new() { Name = "orders" }], IsFinal = true, Settings = [id] });
+
+        Assert.Equal(Images.Payments, Orders.Progress.FailoverId);
+    }
+
+    [Fact]
     public void Cutover_offsets_must_cover_all_partitions_and_survive_a_snapshot()
     {
         const int Partitions = 2500;
@@ -85,21 +107,12 @@ public sealed class MirrorStateTests
         Assert.Equal(ErrorCode.None, ChangeState(Orders, MirrorState.Switched, ends));
         AlterMirror(MirrorAction.Pause, new());
 
-        // Describe encodes every record, so it would throw if the offsets made a value too long.
-        Assert.NotEmpty(_image.Describe());
         _image = Images.Of([.. ImageRecords.Of(_image)]);
         Assert.Equal(("orders", MirrorState.Switched, true), (Orders.Name, Orders.State, Orders.IsPaused));
         Assert.Equal(ends, Orders.SwitchOffsets);
         AlterMirror(MirrorAction.Stop, new());
         Assert.True(
             _image.Mirrors is { IsEmpty: true, Topics.IsEmpty: true } && _image.FindTopic("orders") is not null);
-    }
-
-    private static RegisterBrokerRecord Upgraded(int id)
-    {
-        var broker = Images.Broker(id, epoch: 10);
-        broker.Features = [new() { Name = "milena.version", MaxSupportedVersion = 5 }];
-        return broker;
     }
 
     private ErrorCode Start() => AlterMirror(

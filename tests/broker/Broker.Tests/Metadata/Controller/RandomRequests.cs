@@ -58,9 +58,7 @@ internal sealed class RandomRequests(int seed)
             IncarnationId = _context.NewId(),
             PreviousBrokerEpoch = Pick(-1, EpochOf(image, brokerId)),
             LogDirs = [.. new[] { NextDirectory(brokerId), NextDirectory(brokerId) }.Distinct()],
-            Features = [.. Features.Supported.Select(
-                feature =>
-                    new BrokerRegistrationRequest.Feature { Name = feature.Name, MaxSupportedVersion = feature.Max })],
+            Features = Decisions.BrokerFeatures(),
         };
         return RegisterBrokerDecision.Decide(image, request, _context, image.Offset + 1, clusterId: "");
     }

@@ -2,6 +2,7 @@ using Milena.Metadata.Controller;
 using Milena.Metadata.Image;
 using Milena.Model;
 using Milena.Protocol;
+using Milena.Wire;
 
 namespace Milena.Broker.Tests.Metadata.Controller;
 
@@ -20,8 +21,7 @@ public sealed class TruncationDecisionTests
         var changed = image.FindTopic("orders")!.Partitions[0];
         Assert.Equal(1, Assert.Single(changed.Isr));
         Assert.Empty(changed.EligibleLeaderReplicas);
-        Assert.True(MirrorRecords.IsTruncatingLeader(image, Images.Orders, partition: 0, brokerId: 1));
-        Assert.False(MirrorRecords.IsTruncatingLeader(image, Images.Orders, partition: 0, brokerId: 2));
+        Assert.Equal(new(new(0, 1, 2), LeaderId: 1), image.Mirrors.FindTruncation(Images.Orders, partition: 0));
     }
 
     [Theory]
@@ -41,8 +41,14 @@ public sealed class TruncationDecisionTests
     private static Decision DecideTruncation(MetadataImage image, string topic)
     {
         var epoch = image.FindTopic(topic)!.Partitions[0].LeaderEpoch;
+
+        // As a mirror of 0.5.0 orders it.
         var value = new AlterMirrorRequest.NamedValue { Name = "0", Value = $"{epoch},1,2" };
-        return TruncationDecision.Decide(
-            image, new() { Topics = [new() { Name = topic, TopicId = Images.Orders, Values = [value] }] });
+        var request = new AlterMirrorRequest
+        {
+            Action = (sbyte)MirrorAction.Truncate,
+            Topics = [new() { Name = topic, TopicId = Images.Orders, Values = [value] }],
+        };
+        return MirrorDecisions.Decide(image, request, Decisions.Context());
     }
 }

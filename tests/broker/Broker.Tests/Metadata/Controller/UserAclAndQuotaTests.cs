@@ -159,53 +159,6 @@ public sealed class UserAclAndQuotaTests
         Assert.Empty(decision.Records);
     }
 
-    [Fact]
-    public void User_ACL_and_quota_changes_are_rejected_until_all_brokers_are_upgraded()
-    {
-        // Like brokers of the oldest release, these brokers register only the metadata.version feature.
-        var image = Images.Of(Images.Broker(1), Images.Broker(2));
-        IRequestMessage[] requests =
-        [
-            new AlterUserScramCredentialsRequest { Upsertions = [User("alice")] },
-            new CreateAclsRequest { Creations = [Rule("orders")] },
-            new DeleteAclsRequest { Filters = [new()] },
-            new AlterClientQuotasRequest
-            {
-                Entries = [new() { Entity = [new() { EntityType = "user", EntityName = "alice" }] }],
-            },
-        ];
-        var rejected = requests.Select(request => MixedVersionGuard.Reject(image, request)!).ToList();
-        Assert.All(rejected, decision => Assert.Empty(decision.Records));
-        Assert.Equal(
-            ErrorCode.UnsupportedVersion,
-            ((AlterUserScramCredentialsResponse)rejected[0].Response).Results.Single().ErrorCode);
-        Assert.Equal(
-            ErrorCode.UnsupportedVersion, ((CreateAclsResponse)rejected[1].Response).Results.Single().ErrorCode);
-        Assert.Equal(
-            ErrorCode.UnsupportedVersion, ((DeleteAclsResponse)rejected[2].Response).FilterResults.Single().ErrorCode);
-        Assert.Equal(
-            ErrorCode.UnsupportedVersion, ((AlterClientQuotasResponse)rejected[3].Response).Entries.Single().ErrorCode);
-
-        image = image.Apply(Upgraded(1));
-        Assert.All(requests, request => Assert.NotNull(MixedVersionGuard.Reject(image, request)));
-        image = image.Apply(Upgraded(2));
-        Assert.All(requests, request => Assert.Null(MixedVersionGuard.Reject(image, request)));
-
-        static RegisterBrokerRecord Upgraded(int id)
-        {
-            var broker = Images.Broker(id, epoch: 10);
-            broker.Features =
-            [
-                .. Features.Supported.Select(
-                    feature => new RegisterBrokerRecord.BrokerFeature
-                    {
-                        Name = feature.Name, MinSupportedVersion = feature.Min, MaxSupportedVersion = feature.Max
-                    })
-            ];
-            return broker;
-        }
-    }
-
     private static MetadataImage ApplyToEmptyImage(Decision decision) =>
         MetadataImage.Empty.Apply([.. decision.Records]);
 

@@ -1,4 +1,5 @@
 using System.Collections.Immutable;
+using Milena.Broker.Tests.Metadata.Controller;
 using Milena.Metadata.Controller;
 using Milena.Metadata.Image;
 using Milena.Metadata.Releases;
@@ -24,7 +25,7 @@ internal sealed class TestController
     private readonly Dictionary<int, Listener> _listeners = [];
     private readonly TestSignal _changes = new();
     private readonly ControllerContext _context;
-    private IReadOnlyList<Feature> _brokerFeatures = Features.Supported;
+    private short _brokerLevel = ReleaseLevels.Release05;
     private int _quorumEpoch = 1;
 
     /// <param name="keepsEligibleLeaders">
@@ -167,14 +168,7 @@ internal sealed class TestController
             IncarnationId = Guid.NewGuid(),
             PreviousBrokerEpoch = previousEpoch,
             Listeners = [new() { Name = "PLAINTEXT", Host = "memory", Port = (ushort)broker }],
-            Features =
-            [
-                .. _brokerFeatures.Select(
-                    feature => new BrokerRegistrationRequest.Feature
-                    {
-                        Name = feature.Name, MinSupportedVersion = feature.Min, MaxSupportedVersion = feature.Max
-                    })
-            ],
+            Features = Decisions.BrokerFeatures(_brokerLevel),
             LogDirs = [.. directories],
         };
         lock (_gate)
@@ -195,9 +189,12 @@ internal sealed class TestController
     {
         lock (_gate)
         {
-            _brokerFeatures = [.. Features.Supported, .. ReleaseFeatures.Registered];
-            var ranges = _brokerFeatures.Select(feature => new FeatureRange(feature.Name, feature.Min, feature.Max));
-            Commit([.. Image.Brokers.Values.Select(broker => ImageRecords.Of(broker with { Features = [.. ranges] }))]);
+            _brokerLevel = ReleaseFeatures.Current;
+            var ranges = Features.Supported.Concat(ReleaseFeatures.Registered)
+                .Select(feature => new FeatureRange(feature.Name, feature.Min, feature.Max));
+            var brokers = Image.Brokers.Values.Select(
+                broker => ImageRecords.Of(broker with { Features = [.. ranges] }));
+            Commit([.. brokers, .. ReleaseFeatures.RaiseLevel(Image)]);
         }
     }
 

@@ -1,4 +1,5 @@
 using System.Globalization;
+using Milena.Broker.Tests.Metadata.Controller;
 using Milena.Metadata.Configs;
 using Milena.Metadata.Controller;
 using Milena.Metadata.Image;
@@ -336,14 +337,7 @@ internal sealed class EligibleLeadersRun
             IncarnationId = Guid.NewGuid(),
             PreviousBrokerEpoch = broker.CleanEpoch,
             LogDirs = [new Guid(broker.Id, 0, 0, new byte[8])],
-            Features =
-            [
-                .. Features.Supported.Select(
-                    feature => new BrokerRegistrationRequest.Feature
-                    {
-                        Name = feature.Name, MinSupportedVersion = feature.Min, MaxSupportedVersion = feature.Max
-                    })
-            ],
+            Features = Decisions.BrokerFeatures(),
         };
         var decision = RegisterBrokerDecision.Decide(Image, request, _context, _history.Count, "cluster");
         Assert.Equal(ErrorCode.None, ((BrokerRegistrationResponse)decision.Response).ErrorCode);

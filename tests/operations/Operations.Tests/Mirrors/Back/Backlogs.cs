@@ -134,7 +134,7 @@ internal static class Backlogs
     }
 
     public static async Task<PartitionLink> LinkAsync(MilenaClient client, string topic) =>
-        new(client, await client.Admin.DescribeTopicAsync(topic), partition: 0, lane: -1);
+        new(client, await client.Admin.DescribeTopicAsync(topic), partition: 0, connectionSet: -1);
 
     /// <summary>
     /// Replays partition 0 to the source as a newly started mirror supervisor would: without prior state, and retrying

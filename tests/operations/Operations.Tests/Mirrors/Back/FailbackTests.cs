@@ -85,7 +85,8 @@ public sealed class FailbackTests(TwoClusters clusters) : IAsyncLifetime
 
         static async Task<long> ProduceAsync(MilenaClient client, int sequence)
         {
-            var link = new PartitionLink(client, await client.Admin.DescribeTopicAsync(Name), partition: 0, lane: -1);
+            var link = new PartitionLink(
+                client, await client.Admin.DescribeTopicAsync(Name), partition: 0, connectionSet: -1);
             var batch = Batches.Idempotent(1_000_000, epoch: 0, sequence);
             var responses = await link.ProduceAsync([batch], transactionalId: null, hasEpochs: false, Wait.Token());
             return await responses[0];
@@ -308,9 +309,9 @@ public sealed class FailbackTests(TwoClusters clusters) : IAsyncLifetime
 
         await WaitForNoteAsync(Name, "The source is 12 behind");
 
-        // Changing a setting restarts the mirror's supervisor, which resumes from the checkpoint stored as "back.0".
+        // Changing a setting restarts the mirror's supervisor, which resumes from the stored checkpoint.
         await clusters.Target.WhenStoredAsync(
-            Name, status => status.Topics[0].Description.Marks.GetValueOrDefault("back.0") == "3");
+            Name, status => status.Topics[0].Description.Progress.FailbackCheckpoints is [3]);
         await Target.Admin.ChangeMirrorAsync(Name, new Dictionary<string, string?> { ["max.bytes.per.second"] = null });
         await FinishFailbackAsync(Name);
         await Backlogs.AssertSameAsync(Target, Source, Name);

@@ -67,7 +67,7 @@ public sealed class ReplayTests(TwoClusters clusters)
         };
         await using var client = MilenaClient.Connect(transport, clusters.Source.BootstrapServers);
         var description = await client.Admin.DescribeTopicAsync(topic);
-        var link = new PartitionLink(client, description, partition: 0, lane: -1) { IsTiered = !isCurrentMilena };
+        var link = new PartitionLink(client, description, partition: 0, connectionSet: -1) { IsTiered = !isCurrentMilena };
 
         Assert.NotNull(await link.FindBatchAtAsync(0, Wait.Token()));
 

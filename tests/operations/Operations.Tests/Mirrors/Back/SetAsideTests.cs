@@ -291,12 +291,17 @@ public sealed class SetAsideTests(TwoClusters clusters) : IAsyncLifetime
     private static ErrorCode OrderTruncation(
         MilenaTestBroker cluster, TopicDescription topic, PartitionTruncation truncation)
     {
-        var value = new Protocol.AlterMirrorRequest.NamedValue { Name = "0", Value = truncation.ToString() };
+        var order = new Protocol.AlterMirrorRequest.Truncation
+        {
+            LeaderEpoch = truncation.LeaderEpoch,
+            Offset = truncation.Offset,
+            SavedEndOffset = truncation.SavedEndOffset,
+        };
         var request = new Protocol.AlterMirrorRequest
         {
             TimeoutMs = (int)Wait.Timeout.TotalMilliseconds,
             Action = (sbyte)MirrorAction.Truncate,
-            Topics = [new() { Name = topic.Name, TopicId = topic.Id, Values = [value] }],
+            Topics = [new() { Name = topic.Name, TopicId = topic.Id, Truncations = [order] }],
         };
         using var client = new WireClient("127.0.0.1", int.Parse(cluster.BootstrapServers.Split(':')[1]));
         return ((Protocol.AlterMirrorResponse)client.Ask(Protocol.ApiKey.AlterMirror, 0, request)!).ErrorCode;

@@ -1,6 +1,7 @@
 using Milena.Metadata.Configs;
 using Milena.Metadata.Controller;
 using Milena.Metadata.Image;
+using Milena.Metadata.Migrations;
 using Milena.Metadata.Releases;
 using Milena.Model;
 using Milena.Protocol;

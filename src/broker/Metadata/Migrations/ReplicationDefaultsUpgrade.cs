@@ -1,11 +1,12 @@
 using Milena.Metadata.Configs;
+using Milena.Metadata.Controller;
 using Milena.Metadata.Image;
 using Milena.Metadata.Releases;
 using Milena.Model;
 using Milena.Protocol;
 using Milena.Settings;
 
-namespace Milena.Metadata.Controller;
+namespace Milena.Metadata.Migrations;
 
 /// <summary>
 /// Replaces the defaults that releases before 0.6.0 stored like a user's choice: one replica, and a cluster-wide
