@@ -5,6 +5,7 @@ using System.Text.Json;
 using System.Text.Json.Serialization;
 using Milena.Client;
 using Milena.Model;
+using Milena.Operations.Backup.Migrations;
 
 namespace Milena.Operations.Backup;
 
@@ -16,7 +17,7 @@ namespace Milena.Operations.Backup;
 /// <param name="Rules">The access rules (ACLs).</param>
 /// <param name="Users">The names of the SCRAM users.</param>
 /// <param name="Missing">Messages that describe what the backup could not read.</param>
-/// <param name="Settings">The cluster-wide broker settings and the group settings; null in older backups.</param>
+/// <param name="Settings">The cluster-wide broker settings and the group settings; null if none are saved.</param>
 public sealed record BackupManifest(
     string? Cluster,
     DateTimeOffset Time,
@@ -29,16 +30,7 @@ public sealed record BackupManifest(
 {
     public const string FileName = "manifest.json";
 
-    private const int FirstFormat = 1;
-
-    /// <summary>
-    /// The format of a backup with at least one file in a hashed folder. Releases up to 0.4.0 would lose track of such
-    /// files, so this format number makes them reject the backup.
-    /// </summary>
-    private const int FormatWithHashedFolders = 2;
-
-    /// <summary>The format of a backup with <see cref="EarlierTopics"/>, for the same reason.</summary>
-    private const int FormatWithGenerations = 3;
+    private const int Format = 3;
 
     private static readonly JsonSerializerOptions Json = new(JsonSerializerDefaults.Web)
     {
@@ -75,11 +67,10 @@ public sealed record BackupManifest(
         {
             using var file = JsonDocument.Parse(bytes);
             var format = file.RootElement.GetProperty("format").GetInt32();
-            if (format is < FirstFormat or > FormatWithGenerations)
+            if (format is < OldManifests.FirstFormat or > Format)
             {
                 throw new BackupException(
-                    $"{path} has the format {format}, and this program reads up to {FormatWithGenerations}: "
-                        + "use a newer one.");
+                    $"{path} has the format {format}, and this program reads up to {Format}: use a newer one.");
             }
 
             var text = file.RootElement.GetProperty("backup").GetRawText();
@@ -91,7 +82,7 @@ public sealed record BackupManifest(
                 throw new BackupException($"{path} is damaged: its checksum is wrong.");
             }
 
-            return manifest;
+            return OldManifests.Upgrade(manifest);
         }
         catch (Exception e)
             when (e is JsonException or KeyNotFoundException or InvalidOperationException or FormatException)
@@ -104,24 +95,11 @@ public sealed record BackupManifest(
     internal Task WriteAsync(IBackupStore store, CancellationToken cancellation)
     {
         var text = JsonSerializer.Serialize(this, Json);
-        var format = ChooseFormat();
         return store.ReplaceManifestAsync(
             Encoding.UTF8.GetBytes(
-                $$"""{"format":{{format}},"sha256":"{{ComputeSha256(text)}}","backup":{{text}}}{{"\n"}}"""),
+                $$"""{"format":{{Format}},"sha256":"{{ComputeSha256(text)}}","backup":{{text}}}{{"\n"}}"""),
             hasSecrets: UserKeys.Count > 0,
             cancellation);
-    }
-
-    /// <summary>The oldest format that can hold the backup, so that older releases read it if they can.</summary>
-    private int ChooseFormat()
-    {
-        if (EarlierTopics.Count > 0)
-        {
-            return FormatWithGenerations;
-        }
-
-        var files = Topics.SelectMany(topic => topic.Partitions).SelectMany(partition => partition.Files);
-        return files.Any(file => file.HasHashedFolder) ? FormatWithHashedFolders : FirstFormat;
     }
 
     private static string ComputeSha256(string text) =>
@@ -140,7 +118,7 @@ public sealed record BackupTopic(
     IReadOnlyList<BackupPartition> Partitions)
 {
     /// <summary>
-    /// The settings that Milena's brokers return only by name, such as the log id and the note; null in older backups.
+    /// The settings that Milena's brokers return only by name, such as the log id and the note; null if unknown.
     /// </summary>
     public IReadOnlyDictionary<string, string>? HiddenSettings { get; init; }
 
@@ -168,7 +146,7 @@ public sealed record BackupTopic(
 /// <param name="Files">The record files in offset order; usually one for each run that found new records.</param>
 /// <param name="Groups">The committed offsets by consumer group. None is greater than <paramref name="End"/>.</param>
 /// <param name="ShareGroups">
-/// The start offsets by share group: all earlier records are processed. Older backups have none.
+/// The start offsets by share group: all earlier records are processed. Null for none.
 /// </param>
 public sealed record BackupPartition(
     long End,
@@ -177,7 +155,7 @@ public sealed record BackupPartition(
     IReadOnlyDictionary<string, long>? ShareGroups = null)
 {
     /// <summary>
-    /// The log start offset at the last run; null in older backups. The files may contain records before this offset.
+    /// The log start offset at the last run; null if unknown. The files may contain records before this offset.
     /// </summary>
     public long? Start { get; init; }
 
@@ -193,13 +171,11 @@ public sealed record BackupPartition(
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
     internal bool HasGap { get; init; }
 
-    /// <summary>
-    /// The offset from which the runs have read every offset. Older backups know only that this holds from their start.
-    /// </summary>
+    /// <summary>The offset from which the runs have read every offset; null if that is unknown.</summary>
     [JsonInclude]
-    internal long? CompleteFrom { get => field ?? Start; init; }
+    internal long? CompleteFrom { get; init; }
 
-    /// <summary>The last record in the files; null if there is none, and in older backups.</summary>
+    /// <summary>The last record in the files; null if there is none, or it is unknown.</summary>
     [JsonInclude]
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
     internal RecordFingerprint? LastRecord { get; init; }

@@ -1,5 +1,6 @@
 using Milena.Client;
 using Milena.Model;
+using Milena.Operations.Backup.Migrations;
 using Milena.Operations.Records;
 using Milena.Protocol;
 
@@ -66,9 +67,8 @@ internal sealed class ContinuityCheck(MilenaClient client, SourceTopic topic, Ba
     private bool HasForkedOrShrunk(BackupTopic saved, int number)
     {
         var history = topic.Entry.History;
-        var divergence = saved.HiddenSettings is null
-            ? history.InferDivergence(number, isBeyondEnd: false, saved.Time)
-            : history.FindDivergence(number, saved.History.GetVersion(number));
+        var divergence = history.FindDivergence(
+            number, OldManifests.GetSavedHistory(saved, history).GetVersion(number));
 
         // No transaction was open below the saved end, so the last stable offset can be lower only after a loss.
         var name = topic.Partitions[number];

@@ -160,7 +160,7 @@ internal sealed class RestorePlanner(AdminClient admin, RestoreOptions options, 
         {
             Definition = needsDefinition ? DefineTopic(saved, canMark) : null,
             IsIndexed = isIndexed,
-            // Release 0.4.0 knows no marks, but keeps the offsets of indexed topics.
+            // A key's version is its offset, so an indexed topic keeps them even if its settings cannot be changed.
             KeepsOffsets = canMark || isIndexed,
             IsMarked = canMark,
             OmitsDeleted = (isIndexed || saved.IsPurgedByOwner) && !options.IncludeDeleted,
@@ -205,7 +205,7 @@ internal sealed class RestorePlanner(AdminClient admin, RestoreOptions options, 
                     + "of this one. Nothing was changed. Delete the topic, and restore again.");
         }
 
-        // A restore into Kafka, or by an older release, has been interrupted.
+        // A restore that could not mark the topic, such as one into Kafka, has been interrupted.
         if (existing.HasTemporarySettings)
         {
             return plan with { IsResumed = true, KeepsOffsets = plan.IsIndexed, IsMarked = false };

@@ -58,6 +58,16 @@ internal sealed class RestoreSettings(AdminClient admin)
         var topics = missing.Select(plan => DefineTemporaryTopic(plan, limits, time));
         var results = await admin.CreateTopicsAsync(topics, cancellation: cancellation).ConfigureAwait(false);
         results.ThrowIfFailed();
+
+        foreach (var plan in plans.Where(plan => plan is { IsMarked: true, KeepsOffsets: true, IsResumed: false }))
+        {
+            // The setting is too short for the offsets of thousands of partitions.
+            var forks = TopicRestorePlan.ForkHistory(plan.Saved, time).Forks;
+            if (forks.ToSetting() != forks.ToString())
+            {
+                await admin.AddForksAsync(plan.Name, forks, cancellation).ConfigureAwait(false);
+            }
+        }
     }
 
     /// <summary>Applies the final settings and removes the marks, which lets waiting services start.</summary>

@@ -9,10 +9,7 @@ namespace Milena.Operations.Backup;
 internal sealed class SourceTopic
 {
     private static readonly string[] HiddenSettings =
-    [
-        LogHistory.IdSetting, TopicForks.Setting, .. StatefulFeatures.HiddenTopicSettings,
-        .. TopicCopies.GrowthSettings,
-    ];
+        [.. StatefulFeatures.HiddenTopicSettings, .. TopicCopies.GrowthSettings];
 
     private readonly IReadOnlyDictionary<string, ConfigEntry> _settings;
 
@@ -20,6 +17,7 @@ internal sealed class SourceTopic
         TopicDescription topic,
         IReadOnlyDictionary<string, ConfigEntry> settings,
         IReadOnlyDictionary<string, ConfigEntry> hidden,
+        LogHistory history,
         DateTimeOffset time)
     {
         _settings = settings;
@@ -28,7 +26,9 @@ internal sealed class SourceTopic
         {
             HiddenSettings = TopicQuery.OwnOf(hidden)
                 .IntersectBy(HiddenSettings, setting => setting.Name)
-                .ToDictionary(setting => setting.Name, setting => setting.Value ?? ""),
+                .Select(setting => KeyValuePair.Create(setting.Name, setting.Value ?? ""))
+                .Concat(FormatHistory(history))
+                .ToDictionary(),
         };
         Partitions = [.. topic.Partitions.Select((_, number) => new TopicPartition(topic.Name, number))];
         IsRestoring = hidden.GetValueOrDefault(Standby.Setting)?.Value == Standby.Restoring;
@@ -73,8 +73,14 @@ internal sealed class SourceTopic
             .DescribeConfigsAsync(settings.Succeeded, [Standby.Setting, .. HiddenSettings], cancellation: cancellation)
             .ConfigureAwait(false);
         hidden.ThrowUnless(ErrorCode.UnknownTopicOrPartition);
-        return hidden.Succeeded.OrderBy(topic => topic.Name, StringComparer.Ordinal)
-            .Select(topic => new SourceTopic(described[topic.Name], settings[topic], hidden[topic], time))
+        var histories = await admin.DescribeLogHistoriesAsync(
+            hidden.Succeeded.Select(topic => topic.Name), cancellation)
+            .ConfigureAwait(false);
+        histories.ThrowUnless(ErrorCode.UnknownTopicOrPartition);
+        return histories.Succeeded.Order(StringComparer.Ordinal)
+            .Select(ConfigResource.Topic)
+            .Select(topic =>
+                new SourceTopic(described[topic.Name], settings[topic], hidden[topic], histories[topic.Name], time))
             .ToList();
     }
 
@@ -91,6 +97,20 @@ internal sealed class SourceTopic
 
         var retentionMs = long.Parse(_settings["delete.retention.ms"].Value!, CultureInfo.InvariantCulture);
         return (Entry.Time - lastRun).TotalMilliseconds >= retentionMs;
+    }
+
+    /// <summary>Unlike the topic's setting, the text has the offsets of all partitions.</summary>
+    private static IEnumerable<KeyValuePair<string, string>> FormatHistory(LogHistory history)
+    {
+        if (history.LogId != history.TopicId)
+        {
+            yield return new(LogHistory.IdSetting, Uuid.ToText(history.LogId));
+        }
+
+        if (!history.Forks.All.IsEmpty)
+        {
+            yield return new(TopicForks.Setting, history.Forks.ToString());
+        }
     }
 
     private static Dictionary<string, string> SelectSettingsToSave(IReadOnlyDictionary<string, ConfigEntry> settings)

@@ -1,4 +1,3 @@
-using System.Text.Json.Nodes;
 using Milena.Client;
 using Milena.Support;
 using Milena.Testing;
@@ -19,10 +18,8 @@ public sealed class BackupNameTests : IDisposable
         await source.Client.Admin.CreateTopicAsync("ORDERS", partitions: 1);
         await source.Client.SendAsync("ORDERS", "key", "first run");
 
-        // While no name is problematic, the backup keeps format 1, which earlier releases can read.
         await RunAsync("backup", source);
         Assert.Equal(["ORDERS-0"], Directory.GetDirectories(_folder).Select(Path.GetFileName));
-        Assert.Equal(1, ReadFormat());
 
         foreach (var topic in PortableNames.Difficult.Except(["ORDERS"]))
         {
@@ -33,7 +30,6 @@ public sealed class BackupNameTests : IDisposable
             PortableNames.Difficult.Select(async topic => await source.Client.SendAsync(topic, "key", topic)));
         await RunAsync("backup", source);
         Assert.Empty(PortableNames.FindProblems(_folder));
-        Assert.Equal(2, ReadFormat());
 
         await using var target = await MilenaTestBroker.StartAsync();
         await RunAsync("restore", target);
@@ -46,9 +42,6 @@ public sealed class BackupNameTests : IDisposable
             Assert.True(unread.Remove($"{record.Topic} {record.Value}"), $"{record.Topic} has {record.Value}");
         }
     }
-
-    private int ReadFormat() =>
-        (int)JsonNode.Parse(File.ReadAllText(Path.Combine(_folder, "manifest.json")))!["format"]!;
 
     private async Task RunAsync(string command, MilenaTestBroker broker)
     {
