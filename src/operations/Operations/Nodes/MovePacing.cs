@@ -2,7 +2,7 @@ using Milena.Model;
 
 namespace Milena.Operations.Nodes;
 
-/// <summary>Starts planned moves a few at a time, and only where the new replicas have room.</summary>
+/// <summary>Starts planned moves a few at a time, and only where the new replicas have free space.</summary>
 internal static class MovePacing
 {
     /// <param name="planned">The new replicas of partitions that are at rest.</param>
@@ -33,7 +33,7 @@ internal static class MovePacing
     private static Dictionary<TopicPartition, IReadOnlyList<int>> ChooseDueMoves(
         ClusterLayout layout, IReadOnlyDictionary<TopicPartition, IReadOnlyList<int>> planned, int freeSlots)
     {
-        var room = new DiskRoom(layout, DiskRoom.RemovalFill);
+        var freeSpace = new FreeDiskSpace(layout, FreeDiskSpace.RemovalFill);
         var due = new Dictionary<TopicPartition, IReadOnlyList<int>>();
         foreach (var partition in layout.Partitions.Where(partition => planned.ContainsKey(partition.Name)))
         {
@@ -43,10 +43,10 @@ internal static class MovePacing
             {
                 due[partition.Name] = replicas;
             }
-            else if (freeSlots > 0 && newNodes.TrueForAll(node => room.Fits(partition, node)))
+            else if (freeSlots > 0 && newNodes.TrueForAll(node => freeSpace.Fits(partition, node)))
             {
                 due[partition.Name] = replicas;
-                newNodes.ForEach(node => room.Book(partition, node));
+                newNodes.ForEach(node => freeSpace.Reserve(partition, node));
                 freeSlots--;
             }
         }

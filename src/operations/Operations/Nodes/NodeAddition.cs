@@ -64,7 +64,7 @@ internal sealed class NodeAddition(IReadOnlyList<int> nodes, bool movesReplicas)
     }
 
     private Dictionary<TopicPartition, IReadOnlyList<int>> PlanMoves(ClusterLayout layout) =>
-        movesReplicas ? new ReplicaMoves(layout, DiskRoom.SharingFill).ShareWith(nodes) : [];
+        movesReplicas ? new ReplicaMoves(layout, FreeDiskSpace.SharingFill).ShareWith(nodes) : [];
 
     private int CountArriving(ClusterLayout layout) =>
         layout.Partitions.Count(partition => partition.Adding.Any(nodes.Contains));

@@ -225,7 +225,7 @@ internal sealed class NodeRemoval(int node, int? successor, bool mayDropReplicas
 
     private List<PlannedMove> PlanMoves(ClusterLayout layout)
     {
-        var moves = new ReplicaMoves(layout, DiskRoom.RemovalFill);
+        var moves = new ReplicaMoves(layout, FreeDiskSpace.RemovalFill);
         return
         [
             .. layout.Partitions.Where(partition => partition.IsOn(node) && partition.HasLeader && !partition.IsMoving)

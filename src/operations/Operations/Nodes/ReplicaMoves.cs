@@ -12,13 +12,13 @@ internal sealed class ReplicaMoves
     private readonly ClusterLayout _layout;
     private readonly Dictionary<int, string?> _racks;
     private readonly Dictionary<int, int> _replicasByTarget;
-    private readonly DiskRoom _room;
+    private readonly FreeDiskSpace _freeSpace;
 
     /// <param name="fill">The share of a disk's capacity that the moves may fill.</param>
     public ReplicaMoves(ClusterLayout layout, double fill)
     {
         _layout = layout;
-        _room = new DiskRoom(layout, fill);
+        _freeSpace = new FreeDiskSpace(layout, fill);
         _racks = layout.Nodes.ToDictionary(node => node.Id, node => node.Rack);
         var counts = layout.Partitions.SelectMany(partition => partition.Replicas).CountBy(id => id).ToDictionary();
         _replicasByTarget = layout.Targets.ToDictionary(node => node.Id, node => counts.GetValueOrDefault(node.Id));
@@ -31,18 +31,18 @@ internal sealed class ReplicaMoves
         var moves = new Dictionary<TopicPartition, IReadOnlyList<int>>();
 
         // The order by number takes from all topics, instead of all partitions of the first ones.
-        foreach (var partition in _layout.Partitions.Where(IsAtRest).OrderBy(partition => partition.Name.Partition))
+        foreach (var partition in _layout.Partitions.Where(IsSettled).OrderBy(partition => partition.Name.Partition))
         {
             var replicas = partition.Replicas.ToList();
             foreach (var node in nodes.Except(partition.Replicas).Where(_replicasByTarget.ContainsKey))
             {
-                var takesMore = _replicasByTarget[node] < share && _room.Fits(partition, node);
+                var takesMore = _replicasByTarget[node] < share && _freeSpace.Fits(partition, node);
                 if (takesMore && FindSource(replicas, node, share) is { } source)
                 {
                     replicas[replicas.IndexOf(source)] = node;
                     _replicasByTarget[source]--;
                     _replicasByTarget[node]++;
-                    _room.Book(partition, node);
+                    _freeSpace.Reserve(partition, node);
                     moves[partition.Name] = replicas;
                 }
             }
@@ -54,8 +54,8 @@ internal sealed class ReplicaMoves
     /// <summary>
     /// Replaces a partition's replica on a node, and those on nodes that are decommissioned or forgotten.
     /// </summary>
-    /// <param name="successor">Preferred among the nodes that keep the partition's racks and have room.</param>
-    /// <returns>Fewer replicas than before if too few nodes can take one, but never for lack of room.</returns>
+    /// <param name="successor">Preferred among the nodes that keep the partition's racks and have free space.</param>
+    /// <returns>Fewer replicas than before if too few nodes can take one, but never for lack of space.</returns>
     public IReadOnlyList<int> MoveOff(PartitionLayout partition, int node, int? successor)
     {
         var replicas = partition.Replicas.ToList();
@@ -65,7 +65,7 @@ internal sealed class ReplicaMoves
             var racks = replicas.Except(leaving).Select(id => _racks[id]).OfType<string>().ToHashSet();
             var targets = _replicasByTarget.Keys.Except(partition.Replicas).Except(replicas)
                 .OrderBy(id => _racks[id] is { } rack && racks.Contains(rack))
-                .ThenByDescending(id => _room.Fits(partition, id))
+                .ThenByDescending(id => _freeSpace.Fits(partition, id))
                 .ThenBy(id => id != successor)
                 .ThenBy(id => _replicasByTarget[id])
                 .ToList();
@@ -73,7 +73,7 @@ internal sealed class ReplicaMoves
             {
                 replicas[replicas.IndexOf(source)] = target;
                 _replicasByTarget[target]++;
-                _room.Book(partition, target);
+                _freeSpace.Reserve(partition, target);
             }
             else
             {
@@ -84,7 +84,7 @@ internal sealed class ReplicaMoves
         return replicas;
     }
 
-    private static bool IsAtRest(PartitionLayout partition)
+    private static bool IsSettled(PartitionLayout partition)
     {
         var mayGrow = partition.Replicas.Count < InternalReplicas && InternalTopics.Contains(partition.Name.Topic);
         return !partition.IsMoving && !mayGrow && partition.Replicas.All(partition.InSync.Contains);
