@@ -3,8 +3,7 @@
 # usage: deploy/scripts/rolling-upgrade.sh OLD NEW
 # OLD and NEW are programs or their folders: unpacked archives, installed packages or builds. After a package was installed over OLD, name it twice.
 # Every node that runs OLD is stopped when GET /health/safe-to-restart allows it, and started as NEW with the same arguments, variables and folder.
-# The next one follows when it is ready. The same command with both names exchanged goes back. Nodes need --metrics-listen, or its setting.
-# A secured node hides its release level, so a downgrade stops it before the cluster refuses the older program.
+# The next one follows when it is ready. Nodes need --metrics-listen, or its setting. OLD must be release 0.5.0 or later, and NEW no earlier one.
 # Environment: TIMEOUT_SECONDS, or PATIENCE, is how long each wait may take (600).
 # Nodes that a service manager runs: docs/operate/upgrade.md.
 set -euo pipefail
@@ -62,6 +61,13 @@ wait_for() {
   done
 }
 
+release_of() {
+  [[ $("$1" --version 2>&1) =~ [0-9]+\.[0-9]+\.[0-9]+ ]] || fail "$1 does not run here, or does not print its version. No node has been touched."
+  echo "${BASH_REMATCH[0]}"
+}
+
+is_at_least() { printf '%s\n' "$2" "$1" | sort --version-sort --check=quiet; }
+
 # Opens an output of a running process again, to go on writing where it wrote.
 reopen() {
   if [ -p "$1" ]; then exec {output}<>"$1"; else exec {output}>>"$1"; fi
@@ -76,9 +82,12 @@ for process in /proc/[0-9]*; do
 done
 [ ${#nodes[@]} -gt 0 ] || fail "No node on this machine runs $old."
 
-version=$("$new" --version 2>&1) || true
-release=""
-if [[ $version =~ (^|\ )0\.([0-9]+)\. ]]; then release=${BASH_REMATCH[2]}; fi
+# After a package was installed over OLD, both name the new release. The nodes then refuse a peer that is too old.
+old_release=$(release_of "$old") || exit 1
+new_release=$(release_of "$new") || exit 1
+is_at_least "$old_release" 0.5.0 ||
+  fail "$old is release $old_release, and a rolling upgrade starts from 0.5.0. Upgrade to 0.5.0 first, or stop all nodes: see docs/operate/upgrade.md."
+is_at_least "$new_release" "$old_release" || fail "$new is release $new_release, and the nodes run $old_release. Downgrades are not supported."
 
 for pid in "${nodes[@]}"; do
   mapfile -d '' -t arguments <"/proc/$pid/cmdline"
@@ -94,10 +103,6 @@ for pid in "${nodes[@]}"; do
     fail "The log of process $pid belongs to a service manager, which has to restart it: see docs/operate/upgrade.md."
   env -i "${variables[@]}" "$new" --help >/dev/null || fail "$new does not run here. Process $pid has not been touched."
   wait_for "$pid" "$health/health/safe-to-restart"
-  # The cluster would refuse the node too, but only after it has stopped. Releases before 0.5.0 have no such metric.
-  level=$(curl --silent --max-time 10 "http://$health/metrics" | sed -nE 's/^milena_release_level(\{.*\})? ([0-9]+)$/\2/p') || true
-  [ -z "$level" ] || [ -z "$release" ] || [ "$release" -ge "$level" ] ||
-    fail "The cluster uses features of release 0.$level.0, and refuses $new. Process $pid has not been touched. Downgrades are not supported."
   kill -TERM "$pid"
   end=$((SECONDS + timeout))
   while [ -n "$(program_of "$pid")" ]; do

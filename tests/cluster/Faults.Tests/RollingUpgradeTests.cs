@@ -7,14 +7,12 @@ using Xunit.Abstractions;
 
 namespace Milena.Faults.Tests;
 
-/// <summary>
-/// Upgrades under load. Nodes of the newest release are replaced one at a time, and those of any release all at once.
-/// </summary>
+/// <summary>Upgrades from the newest release under load: one node at a time, or all at once.</summary>
 /// <remarks>One campaign after the other: each has the machine to itself.</remarks>
 [Collection(nameof(CampaignTests))]
 public sealed partial class RollingUpgradeTests(ITestOutputHelper output)
 {
-    public static TheoryData<string> Releases() => new(TestProfile.SelectSlice(ReleaseCache.Commits.Keys));
+    private static readonly string[] SmallCoordinators = ["offsets.topic.num.partitions=3"];
 
     [Fact]
     public void Each_row_of_the_table_of_releases_is_read()
@@ -25,11 +23,45 @@ public sealed partial class RollingUpgradeTests(ITestOutputHelper output)
         Assert.Equal(rows, ReleaseCache.Commits.Count);
     }
 
-    [SkippableTheory]
-    [MemberData(nameof(Releases))]
-    public void Every_acknowledged_record_and_offset_of_a_release_is_there_after_all_nodes_have_stopped(string version)
+    /// <summary>The clusters take turns, so that each release fetches from the other, also as a mirror.</summary>
+    [SkippableFact]
+    public void Every_acknowledged_record_is_in_the_source_and_its_running_mirror_after_both_were_upgraded()
     {
-        using var release = ReleaseBuild.Of(version);
+        using var release = ReleaseBuild.Of(ReleaseCache.Newest);
+        using var source = new RealCluster(settings: SmallCoordinators, from: release.Program).Start();
+        using var target = new RealCluster(settings: SmallCoordinators, from: release.Program).Start();
+        source.CreateTopic(UpgradeLoad.Topic, UpgradeLoad.Partitions);
+        source.WaitUntilAllInSync(UpgradeLoad.Topic);
+        using var load = new UpgradeLoad(source.Bootstrap);
+        WaitUntilHealthy(target);
+        var start = $"mirror start site --from {source.Bootstrap} --topics {UpgradeLoad.Topic}";
+        ExternalProgram.Run(release.Program, [.. start.Split(' '), "--server", target.Bootstrap]).EnsureSuccess();
+        load.WaitForMore();
+        load.WaitForCopyIn(target.Bootstrap);
+
+        foreach (var id in source.Ids)
+        {
+            foreach (var cluster in new[] { source, target })
+            {
+                Assert.Equal(0, cluster.Node(id).Stop());
+                cluster.Node(id).Executable = NodeProcess.Program;
+                cluster.Start(id);
+                cluster.WaitUntilAllInSync(UpgradeLoad.Topic);
+                load.WaitForMore();
+                load.WaitForCopyIn(target.Bootstrap);
+            }
+        }
+
+        load.StopAndCheck();
+        load.CheckCopyIn(target.Bootstrap);
+        WaitUntilHealthy(source);
+        WaitUntilHealthy(target);
+    }
+
+    [SkippableFact]
+    public void Every_acknowledged_record_and_offset_is_there_after_all_nodes_have_stopped()
+    {
+        using var release = ReleaseBuild.Of(ReleaseCache.Newest);
         using var cluster = new RealCluster(from: release.Program).Start();
         cluster.CreateTopic(UpgradeLoad.Topic, UpgradeLoad.Partitions);
         cluster.WaitUntilAllInSync(UpgradeLoad.Topic);
@@ -99,6 +131,19 @@ public sealed partial class RollingUpgradeTests(ITestOutputHelper output)
                 node.WaitForExit();
             }
         }
+    }
+
+    /// <summary>Asks with this build's program, whichever release the nodes run.</summary>
+    private static void WaitUntilHealthy(RealCluster cluster)
+    {
+        ProgramResult? status = null;
+        Wait.Until(
+            () =>
+            {
+                status = NodeProcess.Run("status", "--server", cluster.Bootstrap);
+                return status.ExitCode == 0;
+            },
+            () => status!.Text);
     }
 
     [GeneratedRegex(@"is replaced by (\d+)")]

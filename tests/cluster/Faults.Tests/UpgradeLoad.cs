@@ -36,6 +36,8 @@ internal sealed class UpgradeLoad : IDisposable
         _reader = Task.Factory.StartNew(ConsumeUntilStopped, TaskCreationOptions.LongRunning);
     }
 
+    private List<TopicPartitionOffset> Commits => [.. _committed.Values.OrderBy(offset => offset.Partition.Value)];
+
     /// <summary>Returns when the group has committed new records in each partition.</summary>
     public void WaitForMore()
     {
@@ -62,19 +64,71 @@ internal sealed class UpgradeLoad : IDisposable
         _reader.GetAwaiter().GetResult();
         Assert.Empty(_rejected);
 
-        using var consumer = new ConsumerBuilder<Ignore, long>(
-            new ConsumerConfig(_settings.ToDictionary())
-            {
-                GroupId = Group,
-                EnableAutoCommit = false,
-                EnablePartitionEof = true,
-            }).Build();
-        var committed = _committed.Values;
-        Assert.Equal(
-            committed.OrderBy(offset => offset.Partition.Value),
-            consumer.Committed(committed.Select(offset => offset.TopicPartition), Wait.Timeout)
-                .OrderBy(offset => offset.Partition.Value));
+        using var consumer = CreateChecker(_settings["bootstrap.servers"]);
+        Assert.Equal(Commits, ReadCommits(consumer));
+        CheckRecords(consumer);
+    }
 
+    /// <summary>Returns when a mirror has reached the offsets that the group has committed so far.</summary>
+    public void WaitForCopyIn(string bootstrap)
+    {
+        using var consumer = CreateChecker(bootstrap);
+        foreach (var commit in Commits)
+        {
+            Wait.Until(() => Reaches(consumer, commit), () => $"the mirror reaches {commit}");
+        }
+    }
+
+    /// <summary>The checks of <see cref="StopAndCheck"/>, which must have run, for a mirror.</summary>
+    public void CheckCopyIn(string bootstrap)
+    {
+        using var consumer = CreateChecker(bootstrap);
+        foreach (var partition in _acknowledged.Keys.GroupBy(record => record.TopicPartition))
+        {
+            var end = new TopicPartitionOffset(partition.Key, partition.Max(record => record.Offset.Value) + 1);
+            Wait.Until(() => Reaches(consumer, end), () => $"the mirror reaches {end}");
+        }
+
+        Wait.Until(() => Commits.SequenceEqual(ReadCommits(consumer)), () => "the mirror has the group's offsets");
+        CheckRecords(consumer);
+    }
+
+    public void Dispose()
+    {
+        _stop.Cancel();
+        // WaitAny doesn't rethrow task exceptions, which would hide the test's own exception.
+        Task.WaitAny([Task.WhenAll(_writer, _reader)], Wait.Timeout);
+        _stop.Dispose();
+    }
+
+    /// <returns>False also while the partition is unknown, or has no leader.</returns>
+    private static bool Reaches(IConsumer<Ignore, long> consumer, TopicPartitionOffset end)
+    {
+        try
+        {
+            return consumer.QueryWatermarkOffsets(end.TopicPartition, TimeSpan.FromSeconds(5)).High >= end.Offset;
+        }
+        catch (KafkaException e) when (!e.Error.IsFatal)
+        {
+            return false;
+        }
+    }
+
+    private IConsumer<Ignore, long> CreateChecker(string bootstrap) => new ConsumerBuilder<Ignore, long>(
+        new ConsumerConfig(_settings.ToDictionary())
+        {
+            BootstrapServers = bootstrap,
+            GroupId = Group,
+            EnableAutoCommit = false,
+            EnablePartitionEof = true,
+        }).Build();
+
+    private IEnumerable<TopicPartitionOffset> ReadCommits(IConsumer<Ignore, long> consumer) =>
+        consumer.Committed(Commits.Select(offset => offset.TopicPartition), Wait.Timeout)
+            .OrderBy(offset => offset.Partition.Value);
+
+    private void CheckRecords(IConsumer<Ignore, long> consumer)
+    {
         consumer.Assign(
             Enumerable.Range(0, Partitions)
                 .Select(partition => new TopicPartitionOffset(Topic, partition, Offset.Beginning)));
@@ -97,14 +151,6 @@ internal sealed class UpgradeLoad : IDisposable
         Assert.Equal(found.Count, found.Values.Distinct().Count());
         Assert.DoesNotContain(
             _acknowledged, pair => !found.TryGetValue(pair.Key, out var value) || value != pair.Value);
-    }
-
-    public void Dispose()
-    {
-        _stop.Cancel();
-        // WaitAny doesn't rethrow task exceptions, which would hide the test's own exception.
-        Task.WaitAny([Task.WhenAll(_writer, _reader)], Wait.Timeout);
-        _stop.Dispose();
     }
 
     private void ProduceUntilStopped()
