@@ -93,8 +93,8 @@ internal sealed partial class SqlNode : IAsyncDisposable
             PollsCompaction = !options.ReportsTopicSettings,
             Cuts = new Streams.CutFinder(client.Admin, topic => _catalog.FindCutGroup(topic, options)),
         };
-        var rivals = new RivalFinder(client, _reader, options.ResponseTimeout, _logger, _stopping.Token);
-        _tableWriter = new TableWriter(client, rivals);
+        var misplacedKeys = new MisplacedKeyFinder(client, _reader, options.ResponseTimeout, _logger, _stopping.Token);
+        _tableWriter = new TableWriter(client, misplacedKeys);
         // Evict cached columns whenever a topic's settings change. Checking at query time is not enough, because
         // compaction may be turned on and off again between two queries.
         options.ObserveTopicSettings(_reader.Cache.Forget);
@@ -130,7 +130,7 @@ internal sealed partial class SqlNode : IAsyncDisposable
             .Start(PollCompactionAsync, _stopping.Token);
         Printer = new TopicPrinter(client, schemas);
         Staging = new StagingAreas(this, _catalog.Changes, _logger, _stopping.Token);
-        Transactions = new TransactionHost(client, _reader, rivals, options, _logger);
+        Transactions = new TransactionHost(client, _reader, misplacedKeys, options, _logger);
         if (options.QueriesFile is { } file)
         {
             _startupTask = SupervisedLoop.Ends(OnStatementsFileFailed).On(ServiceThreads.Scheduler)

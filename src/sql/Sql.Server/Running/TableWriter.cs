@@ -9,7 +9,7 @@ namespace Milena.Sql.Server.Running;
 /// the old row if the new one is rejected. The last step is for readers that go by arrival, as a push query does, and
 /// for topics whose broker sets the timestamps.
 /// </remarks>
-internal sealed class TableWriter(MilenaClient client, RivalFinder finder)
+internal sealed class TableWriter(MilenaClient client, MisplacedKeyFinder finder)
 {
     /// <summary>Gives the repeated row a later timestamp than its tombstones, if the broker sets them.</summary>
     private static readonly TimeSpan ClockTick = TimeSpan.FromMilliseconds(2);
@@ -69,9 +69,9 @@ internal sealed class TableWriter(MilenaClient client, RivalFinder finder)
     /// <summary>Completes when the next batch may be sent. Unless a key moves, that needs no acknowledgement.</summary>
     private async Task WriteBatchAsync(string topic, List<PendingRow> batch)
     {
-        var rows = await finder.FindRivalsAsync(topic, batch.ConvertAll(pending => pending.Row));
+        var rows = await finder.FindTombstonesAsync(topic, batch.ConvertAll(pending => pending.Row));
         var writes = rows.Select((row, index) => SendRowAsync(row, batch[index].Cancellation)).ToArray();
-        if (rows.Any(row => row.Rivals.Count > 0))
+        if (rows.Any(row => row.Tombstones.Count > 0))
         {
             await Task.WhenAll(writes).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
             var lastOfEachKey = Enumerable.Range(0, rows.Count)
@@ -79,9 +79,9 @@ internal sealed class TableWriter(MilenaClient client, RivalFinder finder)
                 .Where(index => writes[index].IsCompletedSuccessfully)
                 .DistinctBy(index => rows[index].Row.Key!, RecordKeyComparer.Instance)
                 .ToList();
-            foreach (var index in lastOfEachKey.Where(index => rows[index].Rivals.Count > 0))
+            foreach (var index in lastOfEachKey.Where(index => rows[index].Tombstones.Count > 0))
             {
-                writes[index] = DeleteRivalsAsync(rows[index]);
+                writes[index] = DeleteMisplacedKeyAsync(rows[index]);
             }
 
             await Task.WhenAll(writes).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
@@ -93,25 +93,25 @@ internal sealed class TableWriter(MilenaClient client, RivalFinder finder)
         }
     }
 
-    private async Task DeleteRivalsAsync(ContestedRow row)
+    private async Task DeleteMisplacedKeyAsync(RowWithTombstones row)
     {
-        await Task.WhenAll(row.Rivals.Select(rival => SendTombstoneAsync(row, rival)));
+        await Task.WhenAll(row.Tombstones.Select(target => SendTombstoneAsync(row, target)));
         await Task.Delay(ClockTick);
         await SendRowAsync(row, CancellationToken.None);
     }
 
-    private async Task SendRowAsync(ContestedRow row, CancellationToken cancellation)
+    private async Task SendRowAsync(RowWithTombstones row, CancellationToken cancellation)
     {
         var (topic, key, value, _) = row.Row;
         var time = DateTimeOffset.FromUnixTimeMilliseconds(row.TimestampMs);
         await client.SendAsync(topic, key, value, timestamp: time, cancellation: cancellation);
     }
 
-    private async Task SendTombstoneAsync(ContestedRow row, Rival rival)
+    private async Task SendTombstoneAsync(RowWithTombstones row, TombstoneTarget target)
     {
         try
         {
-            await SendAtAsync(rival.TombstoneTimestampMs);
+            await SendAtAsync(target.TimestampMs);
         }
         catch (ClientException e) when (e.Code == Model.ErrorCode.InvalidTimestamp)
         {
@@ -123,7 +123,7 @@ internal sealed class TableWriter(MilenaClient client, RivalFinder finder)
             row.Row.Topic,
             row.Row.Key,
             value: null,
-            partition: rival.Partition,
+            partition: target.Partition,
             timestamp: DateTimeOffset.FromUnixTimeMilliseconds(timestampMs));
     }
 

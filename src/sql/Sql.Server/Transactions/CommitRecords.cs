@@ -12,11 +12,11 @@ internal sealed class CommitRecords(SessionTransaction transaction)
     private const int MaxBytesInFlight = 4 << 20;
     private const int MaxRowsPerLookup = 1000;
 
-    /// <summary>Gives rows a later timestamp than the tombstones of their rivals, if the broker sets them.</summary>
+    /// <summary>Gives rows a later timestamp than their tombstones, if the broker sets them.</summary>
     private static readonly TimeSpan ClockTick = TimeSpan.FromMilliseconds(2);
 
     private readonly TransactionHost _host = transaction.Host;
-    private readonly List<Tombstone> _rivalTombstones = [];
+    private readonly List<Tombstone> _tombstones = [];
 
     public WrittenOffsets Written { get; } = new();
 
@@ -24,7 +24,7 @@ internal sealed class CommitRecords(SessionTransaction transaction)
     /// <remarks>No row has been sent then. The next <see cref="SendAsync"/> uses later timestamps.</remarks>
     public bool AreTombstonesTooOld { get; private set; }
 
-    public bool IsSingleRecord => _rivalTombstones.Count == 0 && !Records.Skip(1).Any();
+    public bool IsSingleRecord => _tombstones.Count == 0 && !Records.Skip(1).Any();
 
     private IEnumerable<PendingRecord> Records => transaction.Writes.Read(transaction.Writes.Length);
 
@@ -35,12 +35,12 @@ internal sealed class CommitRecords(SessionTransaction transaction)
     {
         foreach (var deletions in BatchByTopic(Records.Where(IsDeletion)))
         {
-            await AddRivalsOfDeletionsAsync(deletions.Key, [.. deletions], cancellation);
+            await AddTombstonesForDeletionsAsync(deletions.Key, [.. deletions], cancellation);
         }
 
         foreach (var rows in BatchByTopic(Records.Where(record => record.IsInsertedRow)))
         {
-            await AddRivalsOfRowsAsync(rows.Key, rows, cancellation);
+            await AddTombstonesForRowsAsync(rows.Key, rows, cancellation);
         }
     }
 
@@ -48,7 +48,7 @@ internal sealed class CommitRecords(SessionTransaction transaction)
     /// <exception cref="ClientException">A record is rejected, or the cluster does not respond.</exception>
     public async Task SendAsync(Producer producer, CancellationToken cancellation)
     {
-        if (_rivalTombstones.Count > 0)
+        if (_tombstones.Count > 0)
         {
             await SendTombstonesAsync(producer, cancellation);
             await Task.Delay(ClockTick, cancellation);
@@ -82,21 +82,21 @@ internal sealed class CommitRecords(SessionTransaction transaction)
         return (new TopicPartition(record.Topic, position.Partition), position.Offset);
     }
 
-    /// <summary>Leaves out the bytes of the values, on which no rival depends.</summary>
+    /// <summary>Leaves out the bytes of the values, on which no tombstone depends.</summary>
     private static IEnumerable<IGrouping<string, PendingRecord>> BatchByTopic(IEnumerable<PendingRecord> records) =>
         records.Select(record => record with { Value = record.Value?[..0], Headers = [] })
             .Chunk(MaxRowsPerLookup)
             .SelectMany(batch => batch.GroupBy(record => record.Topic));
 
-    private async Task AddRivalsOfRowsAsync(
+    private async Task AddTombstonesForRowsAsync(
         string topic, IEnumerable<PendingRecord> records, CancellationToken cancellation)
     {
         var rows = records.Select(record => new InsertedRecord(topic, record.Key, record.Value, record.TimestampMs));
-        foreach (var contested in await _host.Rivals.FindRivalsAsync(topic, [.. rows]).WaitAsync(cancellation))
+        foreach (var planned in await _host.MisplacedKeys.FindTombstonesAsync(topic, [.. rows]).WaitAsync(cancellation))
         {
-            foreach (var rival in contested.Rivals)
+            foreach (var target in planned.Tombstones)
             {
-                AddTombstone(topic, contested.Row.Key!, rival, contested.TimestampMs - 1);
+                AddTombstone(topic, planned.Row.Key!, target, planned.TimestampMs - 1);
             }
         }
     }
@@ -105,7 +105,7 @@ internal sealed class CommitRecords(SessionTransaction transaction)
     /// An older row in another partition would return when compaction removes the tombstone. The statement has read
     /// the table, so the node already has the copy that knows these rows.
     /// </remarks>
-    private async Task AddRivalsOfDeletionsAsync(
+    private async Task AddTombstonesForDeletionsAsync(
         string topic, List<PendingRecord> deletions, CancellationToken cancellation)
     {
         var view = await _host.Logs.Client.Cluster.GetExistingTopicAsync(topic, cancellation);
@@ -124,23 +124,23 @@ internal sealed class CommitRecords(SessionTransaction transaction)
             {
                 // Compaction compares bytes, and the row's producer may have encoded the key in another way.
                 var timestampMs = NowMs - 1;
-                AddTombstone(topic, row.Key!, new Rival(row.Partition, timestampMs), timestampMs);
+                AddTombstone(topic, row.Key!, new TombstoneTarget(row.Partition, timestampMs), timestampMs);
             }
         }
     }
 
-    private void AddTombstone(string topic, byte[] key, Rival rival, long maxTimestampMs)
+    private void AddTombstone(string topic, byte[] key, TombstoneTarget target, long maxTimestampMs)
     {
         StatementBudget.Step((3 * Sizes.Entry) + key.Length);
-        _rivalTombstones.Add(new Tombstone(new PendingRecord(topic, key, Value: null), rival, maxTimestampMs));
+        _tombstones.Add(new Tombstone(new PendingRecord(topic, key, Value: null), target, maxTimestampMs));
     }
 
     private async Task SendTombstonesAsync(Producer producer, CancellationToken cancellation)
     {
-        var placed = _rivalTombstones.Select(tombstone => new PlacedRecord(
+        var placed = _tombstones.Select(tombstone => new PlacedRecord(
             tombstone.Record,
-            tombstone.Rival.Partition,
-            AreTombstonesTooOld ? tombstone.MaxTimestampMs : tombstone.Rival.TombstoneTimestampMs));
+            tombstone.Target.Partition,
+            AreTombstonesTooOld ? tombstone.MaxTimestampMs : tombstone.Target.TimestampMs));
         try
         {
             await SendAllAsync(producer, placed, cancellation);
@@ -183,7 +183,7 @@ internal sealed class CommitRecords(SessionTransaction transaction)
     }
 
     /// <param name="MaxTimestampMs">The latest timestamp with which it still loses against the new row.</param>
-    private readonly record struct Tombstone(PendingRecord Record, Rival Rival, long MaxTimestampMs);
+    private readonly record struct Tombstone(PendingRecord Record, TombstoneTarget Target, long MaxTimestampMs);
 
     /// <param name="Partition">Null where the producer chooses.</param>
     private readonly record struct PlacedRecord(PendingRecord Record, int? Partition, long TimestampMs);

@@ -8,9 +8,10 @@ namespace Milena.Sql.Server.Transactions;
 internal sealed class TransactionHost : IAsyncDisposable
 {
     public TransactionHost(
-        MilenaClient client, PullQueryReader reader, RivalFinder rivals, SqlOptions options, ILogger logger)
+        MilenaClient client, PullQueryReader reader, MisplacedKeyFinder misplacedKeys, SqlOptions options,
+        ILogger logger)
     {
-        Rivals = rivals;
+        MisplacedKeys = misplacedKeys;
         Reader = reader;
         SpillDirectory = options.StateDirectory;
         Logs = new PartitionLogs(client, options.Memory);
@@ -24,7 +25,7 @@ internal sealed class TransactionHost : IAsyncDisposable
     /// <summary>Where large transactions keep their rows; null if they must fit in memory.</summary>
     public string? SpillDirectory { get; }
 
-    public RivalFinder Rivals { get; }
+    public MisplacedKeyFinder MisplacedKeys { get; }
 
     public PartitionLogs Logs { get; }
 

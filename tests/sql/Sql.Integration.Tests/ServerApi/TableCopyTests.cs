@@ -97,11 +97,11 @@ public sealed class TableCopyTests : IDisposable
                 .Select(partition => CreateRecord(random, windowLength: 0) with { Key = [1], Partition = partition })
                 .ToList();
             var inserted = new InsertedRecord("t", [1], [42], random.Next(2) == 0 ? null : random.Next(6));
-            var contested = ContestedRow.Of(inserted, home, nowMs: 3, log);
-            var row = new StoredRecord([1], [42], contested.TimestampMs) { Partition = home };
+            var planned = RowWithTombstones.Of(inserted, home, nowMs: 3, log);
+            var row = new StoredRecord([1], [42], planned.TimestampMs) { Partition = home };
             log.Add(row);
-            log.AddRange(contested.Rivals.Select(rival =>
-                new StoredRecord([1], null, rival.TombstoneTimestampMs) { Partition = rival.Partition }));
+            log.AddRange(planned.Tombstones.Select(target =>
+                new StoredRecord([1], null, target.TimestampMs) { Partition = target.Partition }));
 
             Assert.Equal([row], ApplyRule(log));
             Assert.Equal([row], FindLatest(log).Where(record => record.Value is not null));

@@ -16,11 +16,24 @@ internal sealed class RecordSender(
     CancellationToken cancellation)
 {
     private readonly ArrayBufferWriter<byte> _bytes = new();
-    private bool _topicExists = exists;
-    private bool _hasCreationTimedOut;
-    private bool _wasKnownToProducer;
+    private TopicState _state = exists ? TopicState.Exists : TopicState.Missing;
 
-    public bool TopicExists => _topicExists;
+    private enum TopicState
+    {
+        /// <summary>The next record waits for the brokers to create the topic.</summary>
+        Missing,
+
+        /// <summary>That wait has timed out. Records fail at once until the producer finds the topic.</summary>
+        NotCreated,
+
+        /// <summary>The producer may not have the topic's metadata yet.</summary>
+        Exists,
+
+        /// <summary>The producer has had the metadata. It drops them only when the topic is deleted.</summary>
+        KnownToProducer,
+    }
+
+    public bool TopicExists => _state is TopicState.Exists or TopicState.KnownToProducer;
 
     /// <returns>
     /// Completes when the producer has queued the record, which fixes its order within its partition.
@@ -40,7 +53,7 @@ internal sealed class RecordSender(
             var key = hasKey ? written[..keyBytes] : (ReadOnlyMemory<byte>?)null;
             var value = hasValue ? written[keyBytes..] : (ReadOnlyMemory<byte>?)null;
             NoticeDeletedTopic();
-            if (!_topicExists)
+            if (!TopicExists)
             {
                 await WaitForTopicAsync();
             }
@@ -68,26 +81,31 @@ internal sealed class RecordSender(
     /// <summary>A stream can outlive its topic. Its records would then wait for the producer's long timeout.</summary>
     private void NoticeDeletedTopic()
     {
-        if (!_topicExists)
+        if (!TopicExists)
         {
             return;
         }
 
-        var isKnown = TopicCreation.IsKnown(producer, topic);
-        _topicExists = isKnown || !_wasKnownToProducer;
-        _wasKnownToProducer = isKnown;
+        if (TopicCreation.IsKnown(producer, topic))
+        {
+            _state = TopicState.KnownToProducer;
+        }
+        else if (_state == TopicState.KnownToProducer)
+        {
+            _state = TopicState.Missing;
+        }
     }
 
     /// <exception cref="RejectedException">There is no such topic, and the brokers do not create it.</exception>
     private async ValueTask WaitForTopicAsync()
     {
-        if (!_hasCreationTimedOut || TopicCreation.IsKnown(producer, topic))
+        if (_state == TopicState.Missing || TopicCreation.IsKnown(producer, topic))
         {
-            _topicExists = await TopicCreation.TryWaitForTopicAsync(producer, topic, options, cancellation);
-            _hasCreationTimedOut = !_topicExists;
+            var hasAppeared = await TopicCreation.TryWaitForTopicAsync(producer, topic, options, cancellation);
+            _state = hasAppeared ? TopicState.Exists : TopicState.NotCreated;
         }
 
-        if (_hasCreationTimedOut)
+        if (_state == TopicState.NotCreated)
         {
             throw V3Errors.TopicNotFound(topic);
         }

@@ -42,20 +42,11 @@ internal sealed record ReadRules(bool IsKey)
     }
 
     /// <returns>Null if these rules add nothing for the two types.</returns>
-    public Func<object, object?>? Find(SqlType from, SqlType to) => (from, to) switch
-    {
-        (TimeCount count, _) when LogicalTypes.IsTemporal(to) => FindTimeReader(count, to),
-        (TimeCount count, _) => Conversion.Find(count.Stored, to, this),
-        (_, TimeCount count) => value => count.ConvertFromMs(value),
-        (UnscaledDecimal stored, { IsNumber: true }) => value => FitNumber(stored.Read((byte[])value), to),
-        (UnscaledDecimal, _) => Conversion.Find(SqlType.Bytes, to, this),
-        (_, UnscaledDecimal stored) => stored.Write,
-        (StructType, { IsNumber: true }) when LogicalTypes.IsVariableDecimal(from) =>
-            value => FitNumber(LogicalTypes.ReadVariableDecimal(value), to),
-        _ when from == SqlType.String => FindTextReader(to),
-        _ when ChangesNumberType(from, to) => value => FitNumber(value, to),
-        _ => null,
-    };
+    public Func<object, object?>? Find(SqlType from, SqlType to) =>
+        FindForTimeCount(from, to)
+        ?? FindForStoredDecimal(from, to)
+        ?? FindForText(from, to)
+        ?? FindForNumber(from, to);
 
     private static object RequireEqual(object fitted, object number, SqlType type)
     {
@@ -65,6 +56,43 @@ internal sealed record ReadRules(bool IsKey)
         }
 
         return fitted;
+    }
+
+    /// <summary>A time that is stored as a count of days, or of fractions of a second.</summary>
+    private Func<object, object?>? FindForTimeCount(SqlType from, SqlType to)
+    {
+        if (from is TimeCount source)
+        {
+            // A column that is no time gets the count itself.
+            return LogicalTypes.IsTemporal(to) ? FindTimeReader(source, to) : Conversion.Find(source.Stored, to, this);
+        }
+
+        // EncodedFormat also writes its columns with these rules.
+        return to is TimeCount target ? value => target.ConvertFromMs(value) : null;
+    }
+
+    /// <summary>A decimal that is stored as its unscaled bytes, alone or in a struct with its scale.</summary>
+    private Func<object, object?>? FindForStoredDecimal(SqlType from, SqlType to)
+    {
+        if (from is UnscaledDecimal source)
+        {
+            // A column that is no number gets the bytes themselves.
+            return to.IsNumber
+                ? value => FitNumber(source.Read((byte[])value), to)
+                : Conversion.Find(SqlType.Bytes, to, this);
+        }
+
+        if (to is UnscaledDecimal target)
+        {
+            return target.Write;
+        }
+
+        if (from is StructType && to.IsNumber && LogicalTypes.IsVariableDecimal(from))
+        {
+            return value => FitNumber(LogicalTypes.ReadVariableDecimal(value), to);
+        }
+
+        return null;
     }
 
     private static Func<object, object?> FindTimeReader(TimeCount count, SqlType to)
@@ -82,9 +110,15 @@ internal sealed record ReadRules(bool IsKey)
         return to == SqlType.Date ? value => value : value => (int)count.ConvertTo(TimeCount.Millisecond, value);
     }
 
+    /// <summary>A time or a decimal that is stored as text.</summary>
     /// <remarks>Protobuf writes null as an empty text.</remarks>
-    private static Func<object, object?>? FindTextReader(SqlType to)
+    private static Func<object, object?>? FindForText(SqlType from, SqlType to)
     {
+        if (from != SqlType.String)
+        {
+            return null;
+        }
+
         if (LogicalTypes.IsTemporal(to))
         {
             return value => value is "" ? null : IsoTimes.Read((string)value, to);
@@ -98,15 +132,17 @@ internal sealed record ReadRules(bool IsKey)
         return null;
     }
 
-    private bool ChangesNumberType(SqlType from, SqlType to)
+    /// <summary>An integer or a decimal in a column of another numeric type, which must hold its value.</summary>
+    private Func<object, object?>? FindForNumber(SqlType from, SqlType to)
     {
         if (IsKey || !IsExactNumber(from) || !to.IsNumber || from == to)
         {
-            return false;
+            return null;
         }
 
-        var isRounded = from is DecimalType && to is DecimalType;
-        var isWidened = from == SqlType.Integer && to == SqlType.Bigint;
-        return !isRounded && !isWidened;
+        // Conversion has its own rules for these two.
+        var isBetweenDecimals = from is DecimalType && to is DecimalType;
+        var isIntegerToBigint = from == SqlType.Integer && to == SqlType.Bigint;
+        return isBetweenDecimals || isIntegerToBigint ? null : value => FitNumber(value, to);
     }
 }

@@ -8,39 +8,40 @@ using Milena.Sql.PullQueries;
 namespace Milena.Sql.Server.Running;
 
 /// <summary>Another partition in which the key of a new record needs a tombstone.</summary>
-/// <param name="TombstoneTimestampMs">
+/// <param name="TimestampMs">
 /// Below the new record's, and not above that of the record that the tombstone replaces. So the tombstone cannot hide
 /// a later row whose writer's clock is behind.
 /// </param>
-internal sealed record Rival(int Partition, long TombstoneTimestampMs);
+internal sealed record TombstoneTarget(int Partition, long TimestampMs);
 
 /// <summary>A record for a table, with the timestamp and the tombstones that make it the only one of its key.</summary>
-internal sealed record ContestedRow(InsertedRecord Row, long TimestampMs, IReadOnlyList<Rival> Rivals)
+internal sealed record RowWithTombstones(
+    InsertedRecord Row, long TimestampMs, IReadOnlyList<TombstoneTarget> Tombstones)
 {
     /// <param name="partition">Where the row will be written.</param>
     /// <param name="others">The latest records of the key in the other partitions.</param>
-    public static ContestedRow Of(InsertedRecord row, int partition, long nowMs, IEnumerable<StoredRecord> others)
+    public static RowWithTombstones Of(InsertedRecord row, int partition, long nowMs, IEnumerable<StoredRecord> others)
     {
         var record = new StoredRecord(row.Key, row.Value, row.TimestampMs ?? nowMs) { Partition = partition };
 
-        // A row that loses now would come back when compaction removes a later tombstone of the key.
-        var rivals = others.Where(other => other.Value is not null || LatestRecords.Beats(other, record)).ToList();
+        // Every other row needs a tombstone: an older one would come back when compaction removes a later tombstone of
+        // the key. So does a tombstone that would hide the new row.
+        var replaced = others.Where(other => other.Value is not null || LatestRecords.Beats(other, record)).ToList();
 
         // The tombstones need an earlier timestamp, and none is below 0.
-        var timestampMs = rivals.Count == 0 ? record.TimestampMs : Math.Max(record.TimestampMs, 1);
-        return new ContestedRow(
-            row,
-            timestampMs,
-            rivals.ConvertAll(other => new Rival(other.Partition, Math.Clamp(other.TimestampMs, 0, timestampMs - 1))));
+        var timestampMs = replaced.Count == 0 ? record.TimestampMs : Math.Max(record.TimestampMs, 1);
+        var tombstones = replaced.ConvertAll(
+            other => new TombstoneTarget(other.Partition, Math.Clamp(other.TimestampMs, 0, timestampMs - 1)));
+        return new RowWithTombstones(row, timestampMs, tombstones);
     }
 }
 
 /// <summary>Finds the records that other partitioners have written for the keys of new rows. Thread-safe.</summary>
 /// <remarks>
-/// A topic that cannot be read in time does not stop writes. Its rows then compete by their timestamps alone.
+/// A topic that cannot be read in time does not stop writes. Of the rows with one key, the latest then counts.
 /// </remarks>
 /// <param name="timeout">How long a write waits for the topic to be read.</param>
-internal sealed partial class RivalFinder(
+internal sealed partial class MisplacedKeyFinder(
     MilenaClient client, PullQueryReader reader, TimeSpan timeout, ILogger logger, CancellationToken stopping)
 {
     private static readonly TimeSpan RetryBackoff = TimeSpan.FromSeconds(10);
@@ -51,7 +52,8 @@ internal sealed partial class RivalFinder(
     /// <param name="rows">Rows or tombstones of one table, which the default partitioner will place.</param>
     /// <returns>One result for each row, in their order.</returns>
     /// <exception cref="ClientException">The cluster does not respond.</exception>
-    public async Task<IReadOnlyList<ContestedRow>> FindRivalsAsync(string topic, IReadOnlyList<InsertedRecord> rows)
+    public async Task<IReadOnlyList<RowWithTombstones>> FindTombstonesAsync(
+        string topic, IReadOnlyList<InsertedRecord> rows)
     {
         stopping.ThrowIfCancellationRequested();
         var view = await client.Cluster.GetTopicUnlessDeletedAsync(topic, stopping);
@@ -64,16 +66,16 @@ internal sealed partial class RivalFinder(
         }
 
         var nowMs = DateTimeOffset.UtcNow.ToUnixTimeMilliseconds();
-        return [.. rows.Select(Contest)];
+        return [.. rows.Select(AddTombstones)];
 
-        ContestedRow Contest(InsertedRecord row, int index)
+        RowWithTombstones AddTombstones(InsertedRecord row, int index)
         {
             if (found?[index] is not { } latest)
             {
-                return new ContestedRow(row, row.TimestampMs ?? nowMs, []);
+                return new RowWithTombstones(row, row.TimestampMs ?? nowMs, []);
             }
 
-            return ContestedRow.Of(row, view!.FindPartitionOfKey(row.Key), nowMs, latest.All);
+            return RowWithTombstones.Of(row, view!.FindPartitionOfKey(row.Key), nowMs, latest.All);
         }
     }
 
@@ -97,7 +99,7 @@ internal sealed partial class RivalFinder(
         }
         catch (Exception e) when (e is TimeoutException or ClientException or SqlException)
         {
-            NotRead(logger, topic, e is TimeoutException ? "It is still being read." : e.Message);
+            LookupFailed(logger, topic, e is TimeoutException ? "It is still being read." : e.Message);
             _pauses[topic] = PauseAfterAsync(lookup);
             return null;
         }
@@ -115,5 +117,5 @@ internal sealed partial class RivalFinder(
     [LoggerMessage(
         Level = LogLevel.Warning,
         Message = "For now, SQL writes rows to {Topic} without deleting their keys from other partitions: {Reason}")]
-    private static partial void NotRead(ILogger log, string topic, string reason);
+    private static partial void LookupFailed(ILogger log, string topic, string reason);
 }
