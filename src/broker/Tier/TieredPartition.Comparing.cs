@@ -146,12 +146,9 @@ public sealed partial class TieredPartition
         }
 
         // Retention deletes the oldest objects first, so it leaves no gap.
-        return Map.FindGap(offset) is null && (ReachesSizeLimit(log.Settings) || HaveExpiredBelow(log, offset));
+        return Map.FindGap(offset) is null
+            && (UnmarkedDeletions.ArePossible(log.Settings, Map) || HaveExpiredBelow(log, offset));
     }
-
-    /// <summary>Earlier versions left no mark when they deleted an object for its size.</summary>
-    private bool ReachesSizeLimit(LogSettings settings) =>
-        settings.RetentionBytes >= 0 && Map.Parts.Sum(part => part.Bytes) >= settings.RetentionBytes;
 
     /// <summary>Whether all of the log's records below an offset are older than <c>retention.ms</c>.</summary>
     private bool HaveExpiredBelow(Log log, long offset)

@@ -95,7 +95,7 @@ public sealed class ServiceTopicMonitor(NodeContext node, string service, Func<I
             }
             catch (ClientException e) when (e.Code is ErrorCode.InvalidConfig or ErrorCode.TopicAuthorizationFailed)
             {
-                // Kafka and earlier releases do not know the setting.
+                // Kafka does not know the setting.
                 ServiceEvents.TopicNotGrown(node.Log, topic.Name, CountReplicas(topic), e.Message);
             }
 

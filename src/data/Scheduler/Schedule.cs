@@ -13,7 +13,7 @@ internal sealed record Schedule(
 {
     public byte[]? DeliveredKey => Schedules.GetDeliveredKey(Key, Headers);
 
-    /// <summary>Null if the broker that has stored the schedule had no authorizer, or an earlier release.</summary>
+    /// <summary>Null if the broker that has stored the schedule had no authorizer, or ran 0.5.0.</summary>
     public string? Owner => Headers.LastOrDefault(header => header.Key == Schedules.OwnerHeader).Value is { } text
         ? Encoding.UTF8.GetString(text)
         : null;

@@ -4,7 +4,7 @@ namespace Milena.Model;
 /// <remarks>
 /// The padding is a repeated text, and the file position alone decides each byte. Zeros would not do: a damaged block
 /// often reads as zeros, and recovery must tell it from a block that was never overwritten. No part of the text is a
-/// batch header, because it lacks the magic byte. So Kafka and earlier releases cut it off as a torn write.
+/// batch header, because it lacks the magic byte. So Kafka cuts it off as a torn write.
 /// </remarks>
 internal static class SegmentPadding
 {

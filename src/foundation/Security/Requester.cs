@@ -11,10 +11,6 @@ public sealed record Requester(Principal Principal, string Host)
     /// The form that a node sends to another when it acts on this requester's behalf. The first slash ends the address,
     /// even if the name has slashes.
     /// </summary>
-    /// <remarks>
-    /// The groups come first, so that a node without support for groups rejects the login. If that node ignored the
-    /// groups, it could miss a deny rule.
-    /// </remarks>
     public override string ToString()
     {
         if (Principal.Groups.Count == 0)

@@ -66,11 +66,7 @@ public sealed class ClientSecurity
     }
 
     /// <summary>As <see cref="As"/>, for a broker whose login is its certificate.</summary>
-    /// <param name="isRequired">
-    /// Whether a connection fails if the other broker does not agree. Otherwise it keeps the certificate's user.
-    /// </param>
-    public ClientSecurity AsByCertificate(string principal, bool isRequired) =>
-        new(this, _options, new ExternalLogin(principal, isRequired));
+    public ClientSecurity AsByCertificate(string principal) => new(this, _options, new ExternalLogin(principal));
 
     /// <inheritdoc cref="SaslClient.LogInAsync"/>
     public async Task<TimeSpan?> LogInAsync(SoleRequest ask, CancellationToken cancellation)

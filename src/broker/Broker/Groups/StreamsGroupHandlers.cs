@@ -31,8 +31,6 @@ public sealed class StreamsGroupHeartbeatHandler(BrokerContext broker, GroupRout
     protected override async ValueTask<IResponseMessage?> HandleAsync(
         RequestContext context, StreamsGroupHeartbeatRequest request)
     {
-        // Require the feature level, because an older broker would skip the streams group's records and treat the group
-        // as having no members.
         if (!Features.HasStreamsGroups(broker.Image))
         {
             return CreateErrorResponse(

@@ -17,6 +17,9 @@ internal static class AkkaSettings
     private const string SecuredTransport =
         $"akka.remote.dot-netty.tcp.transport-class = \"{NodeTransport.ClassName}\"";
 
+    /// <summary>Limits the wait for a single response from other nodes.</summary>
+    private const string ShardStateTimeout = "akka.cluster.sharding.waiting-for-state-timeout";
+
     /// <summary>Akka's timeouts after which a silent node, or the connection to it, counts as failed.</summary>
     private static readonly string[] SilenceTimeouts =
     [
@@ -28,13 +31,11 @@ internal static class AkkaSettings
         "akka.remote.dot-netty.tcp.connection-timeout",
     ];
 
-    /// <summary>Akka's timeouts that limit the wait for a single response from another node.</summary>
-    private static readonly string[] ResponseTimeouts =
-        ["akka.cluster.sharding.waiting-for-state-timeout", "akka.cluster.sharding.updating-state-timeout"];
-
     public static Config Of(NodeConfiguration configuration)
     {
-        var address = ConfigurationFactory.ParseString($$"""
+        // Akka's default version is that of the entry assembly, which may be a user's program.
+        var identity = ConfigurationFactory.ParseString($$"""
+            akka.cluster.app-version = "{{typeof(AkkaSettings).Assembly.GetName().Version!.ToString(3)}}"
             akka.remote.dot-netty.tcp {
               hostname = "{{configuration.ClusterListen.Host}}"
               port = {{configuration.ClusterListen.Port}}
@@ -44,7 +45,7 @@ internal static class AkkaSettings
         var transport = configuration.HasClusterLogin ? ConfigurationFactory.ParseString(SecuredTransport) : Config.Empty;
         var builtIn = LoadBuiltInConfig();
         return configuration.Akka
-            .WithFallback(address)
+            .WithFallback(identity)
             .WithFallback(transport)
             .WithFallback(ScaleTimeouts(builtIn, configuration.Timeouts))
             .WithFallback(builtIn)
@@ -86,8 +87,7 @@ internal static class AkkaSettings
     private static Config ScaleTimeouts(Config builtIn, FailureTimeouts timeouts)
     {
         var lines = SilenceTimeouts.Select(path => FormatSetting(path, timeouts.ForSilence(builtIn.GetTimeSpan(path))))
-            .Concat(
-                ResponseTimeouts.Select(path => FormatSetting(path, timeouts.ForResponse(builtIn.GetTimeSpan(path)))))
+            .Append(FormatSetting(ShardStateTimeout, timeouts.ForResponse(builtIn.GetTimeSpan(ShardStateTimeout))))
             .Append(FormatSetting("akka.cluster.failure-detector.heartbeat-interval", timeouts.HeartbeatInterval));
         return ConfigurationFactory.ParseString(string.Join('\n', lines));
 

@@ -56,7 +56,7 @@ internal sealed class NodeTransport(ActorSystem system, Config config) : StreamT
     protected override Task<Stream> PrepareOutgoingAsync(Stream plain, string host, CancellationToken cancellation) =>
         _node.Login.ConnectAsync((NetworkStream)plain, host, ClusterPort.Akka, cancellation);
 
-    /// <summary>Takes the last IPv4 address, to which nodes of 0.4.0 and earlier connect.</summary>
+    /// <summary>Takes the last IPv4 address, as Akka's own transport does on a node with open ports.</summary>
     private static async Task<IPAddress> ResolveHostAsync(string host)
     {
         if (IPAddress.TryParse(host, out var literal))
@@ -96,7 +96,7 @@ internal sealed class NodeTransport(ActorSystem system, Config config) : StreamT
             if (opening != Opening.Client)
             {
                 var secured = await _node.Login.AcceptAsync(plain, host, ClusterPort.Akka, deadline.Token);
-                var association = StartAssociation(secured, CreateAddress(host, peer.Port), isOutgoing: false);
+                var association = StartAssociation(secured, CreateAddress(host, peer.Port));
                 akka.Notify(new InboundAssociation(association));
                 isOwnedByAkka = true;
             }

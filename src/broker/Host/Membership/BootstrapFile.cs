@@ -12,9 +12,7 @@ namespace Milena.Host.Membership;
 /// metadata log.
 /// </summary>
 /// <param name="ClusterId">Empty while nothing is agreed.</param>
-/// <param name="NodeId">
-/// <see cref="NodeIdDecision.NoId"/> while nothing is agreed, and in the files of earlier versions.
-/// </param>
+/// <param name="NodeId"><see cref="NodeIdDecision.NoId"/> if the file has none. The settings must then name it.</param>
 /// <param name="FirstVoters">The voters until the metadata log lists them; empty on a node that joined later.</param>
 /// <remarks>
 /// The directory id is written before other nodes learn it. A node that returns with its disk must keep the identity

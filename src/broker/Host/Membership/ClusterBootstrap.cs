@@ -219,9 +219,7 @@ internal sealed class ClusterBootstrap(
             var identity = TryAgreeOnIdentity(directoryId, responses);
             if (identity is { NodeId: NodeIdDecision.NoId })
             {
-                var members = seeds.Where(
-                    (_, index) => responses[index] is { GivesIds: true } response
-                        && response.ClusterId == identity.ClusterId).ToList();
+                var members = seeds.Where((_, index) => responses[index]?.ClusterId == identity.ClusterId).ToList();
                 identity = identity with { NodeId = await RequestNodeIdAsync(members, directoryId) };
             }
 
@@ -244,7 +242,7 @@ internal sealed class ClusterBootstrap(
         if (identity is not null)
         {
             return $"It needs a node id from the cluster {identity.ClusterId}. Its controller and a node in --join "
-                + "must run, in a version that gives ids";
+                + "must run";
         }
 
         var silence = silentSeeds.Count > 0 ? $", and there is no response from {string.Join(", ", silentSeeds)}" : "";
@@ -354,20 +352,13 @@ internal sealed class ClusterBootstrap(
     /// </summary>
     private void RequireSameBootstrapSettings(List<HandshakeResponse> initialVoters)
     {
-        if (initialVoters.Find(initialVoter => initialVoter.Join.Length > 0 && initialVoter.Join != BootstrapSettings)
-            is { } other)
+        if (initialVoters.Find(initialVoter => initialVoter.Join != BootstrapSettings) is { } other)
         {
             var name = other.NodeId == NodeIdDecision.NoId
                 ? $"the node on {other.Quorum.Host}"
                 : $"node {other.NodeId}";
             throw new StartupException(
                 $"--join is {BootstrapSettings} here, and {other.Join} at {name}. Write the same list at every node, and the same feature levels.");
-        }
-
-        if (!HasNodeId && initialVoters.Find(initialVoter => !initialVoter.GivesIds) is { } olderNode)
-        {
-            throw new StartupException(
-                $"Node {olderNode.NodeId} runs a version that cannot found a cluster with --node-id auto. Name an id here.");
         }
     }
 

@@ -1,7 +1,6 @@
 using Akka.Cluster;
 using Milena.Metadata.Image;
 using Milena.Metadata.Quorum;
-using Milena.Replication;
 
 namespace Milena.Host.Membership;
 
@@ -21,9 +20,7 @@ internal sealed class HeartbeatPacer(Cluster cluster, MetadataStore metadata, Ti
     private readonly ClusterDaemon _daemon = new(cluster);
     private long _checkedAt;
 
-    /// <summary>
-    /// Whether every member of a large cluster is up, reachable, and an upgraded broker that is not fenced.
-    /// </summary>
+    /// <summary>Whether every member of a large cluster is up, reachable, and a broker that is not fenced.</summary>
     public static bool IsLargeAndHealthy(
         ClusterEvent.CurrentClusterState state, IEnumerable<BrokerRegistration> brokers)
     {
@@ -32,10 +29,7 @@ internal sealed class HeartbeatPacer(Cluster cluster, MetadataStore metadata, Ti
             return false;
         }
 
-        // A leader of release 0.4.0 fences only brokers that Akka has marked, and does not monitor all of them itself.
-        var serving = brokers.Where(broker => !broker.Fenced && broker.Supports(ReplicaSharding.OwnShardFeature))
-            .Select(NodeAddress.Of)
-            .ToHashSet();
+        var serving = brokers.Where(broker => !broker.Fenced).Select(NodeAddress.Of).ToHashSet();
         return state.Members.All(member => member.Status == MemberStatus.Up && serving.Contains(member.Address));
     }
 

@@ -41,20 +41,16 @@ internal static class InitialVoters
     /// <summary>
     /// Derives the cluster id from the voters. Other clusters differ because directory ids are random.
     /// </summary>
-    /// <remarks>
-    /// Kafka's tools mistake an id that starts with a dash for an option, so such an id is hashed again. Earlier
-    /// versions skip this step and all voters must agree, so it applies only if no voter runs an earlier version.
-    /// </remarks>
+    /// <remarks>Kafka's tools mistake an id that starts with a dash for an option, so it is hashed again.</remarks>
     public static string DeriveClusterId(IReadOnlyList<HandshakeResponse> initialVoters)
     {
-        var avoidsDash = initialVoters.All(initialVoter => initialVoter.GivesIds);
         var hash = Encoding.UTF8.GetBytes(
             string.Join('\n', ComputeVoterSet(initialVoters).All.Select(voter => voter.Key.ToString())));
         while (true)
         {
             hash = SHA256.HashData(hash);
             var id = Uuid.ToText(new Guid(hash.AsSpan(0, 16)));
-            if (!avoidsDash || id[0] != '-')
+            if (id[0] != '-')
             {
                 return id;
             }

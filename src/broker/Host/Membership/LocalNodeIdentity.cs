@@ -82,7 +82,6 @@ public sealed class LocalNodeIdentity(int nodeId, QuorumEndpoint quorum, ExpiryC
             membership.FirstVoters,
             membership.Join,
             _wouldVote?.Invoke() ?? false,
-            GivesIds: true,
             Clock.SteadyTime);
     }
 }

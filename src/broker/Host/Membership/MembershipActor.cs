@@ -26,7 +26,7 @@ public sealed class MembershipActor : ReceiveActor, IWithTimers
     /// <summary>The parts of the node that the actor needs.</summary>
     /// <param name="Rejoin">Called with a reason when the node must restart to rejoin the leader's cluster.</param>
     /// <param name="Fail">
-    /// Called with a reason when this node belongs to another cluster than the nodes that it was configured to join.
+    /// Called with a reason when this node cannot be in one cluster with the nodes that it was configured to join.
     /// </param>
     public sealed record Dependencies(
         NodeConfiguration Configuration,
@@ -93,6 +93,7 @@ public sealed class MembershipActor : ReceiveActor, IWithTimers
     private readonly UnreachableMembers _unreachableMembers;
     private readonly LeaderHandshakes _leaderHandshakes;
     private readonly ExclusionDetector _exclusion;
+    private readonly UnsupportedPeers _unsupportedPeers;
     private readonly GossipPacer _gossip;
     private readonly HeartbeatPacer _heartbeats;
     private readonly ReachabilityPublisher _reachability;
@@ -113,11 +114,13 @@ public sealed class MembershipActor : ReceiveActor, IWithTimers
         _unreachableMembers = new UnreachableMembers(node, _cluster, _deadBrokers, _logger);
         _leaderHandshakes = new LeaderHandshakes(_timeouts, node.Time);
         _exclusion = new ExclusionDetector(node, _cluster);
+        _unsupportedPeers = new UnsupportedPeers(_cluster, node.Fail, _logger);
         _gossip = new GossipPacer(_cluster, node.Time);
         _heartbeats = new HeartbeatPacer(_cluster, node.Metadata, node.Time);
         _reachability = new ReachabilityPublisher(_cluster, _deadBrokers.HasEnded, node.Time);
         Receive<Tick>(_ => OnTick());
         Receive<ClusterEvent.IReachabilityEvent>(_ => OnTick());
+        Receive<ClusterEvent.MemberUp>(OnMemberUp);
         Receive<ClusterEvent.IMemberEvent>(_ => OnTick());
         Receive<HandshakeEnded>(OnHandshakeEnded);
         Receive<ThisActorSystemQuarantinedEvent>(quarantined => _exclusion.OnQuarantined(quarantined.RemoteAddress));
@@ -418,6 +421,12 @@ public sealed class MembershipActor : ReceiveActor, IWithTimers
                 $"This node's data belongs to the cluster {_node.ClusterId}, and the nodes in --join to another one, {response.ClusterId}. "
                     + "Check --join and --data.");
         }
+    }
+
+    private void OnMemberUp(ClusterEvent.MemberUp up)
+    {
+        _unsupportedPeers.CheckMember(up.Member);
+        OnTick();
     }
 
     private void OnProbed(DeadBrokers.Probed probed)

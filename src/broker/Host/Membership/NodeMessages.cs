@@ -1,3 +1,4 @@
+using System.Runtime.Serialization;
 using Akka.Actor;
 using Akka.Serialization;
 using Milena.Metadata.Controller;
@@ -24,14 +25,10 @@ public sealed record HandshakeRequest(string Asker);
 /// The initial voters of the cluster; empty if the node does not know them or was not one of them.
 /// </param>
 /// <param name="Join">
-/// The node's <c>--join</c> list, and the feature levels that it has chosen; empty if it belongs to a cluster, or if
-/// its version does not send them.
+/// The node's <c>--join</c> list, and the feature levels that it has chosen; empty if it belongs to a cluster.
 /// </param>
 /// <param name="WouldVote">Whether the quorum's leader may make the node a voter automatically.</param>
-/// <param name="GivesIds">
-/// Whether the node's version supports automatic node ids. Such versions also avoid cluster ids that start with a dash.
-/// </param>
-/// <param name="Time">The node's <see cref="ExpiryClock.SteadyTime"/>; null if its version does not send it.</param>
+/// <param name="Time">The node's <see cref="ExpiryClock.SteadyTime"/>; null from a node of 0.5.0.</param>
 public sealed record HandshakeResponse(
     int NodeId,
     Guid DirectoryId,
@@ -43,13 +40,9 @@ public sealed record HandshakeResponse(
     VoterSet FirstVoters,
     string Join = "",
     bool WouldVote = false,
-    bool GivesIds = false,
     DateTimeOffset? Time = null);
 
-/// <summary>
-/// Asks a node of a cluster to get a node id from its controller. Only for nodes with
-/// <see cref="HandshakeResponse.GivesIds"/>.
-/// </summary>
+/// <summary>Asks a node of a cluster to get a node id from its controller.</summary>
 /// <param name="DirectoryId">The id of the sender's metadata directory.</param>
 public sealed record NodeIdRequest(Guid DirectoryId);
 
@@ -74,6 +67,8 @@ public sealed class NodeMessageSerializer(ExtendedActorSystem system) : Serializ
         IsMember = 1,
         KnowsAsker = 2,
         WouldVote = 4,
+
+        /// <summary>Every supported release sets it.</summary>
         GivesIds = 8,
         HasTime = 16,
     }
@@ -123,12 +118,11 @@ public sealed class NodeMessageSerializer(ExtendedActorSystem system) : Serializ
             HandshakeResponseManifest => ReadHandshakeResponse(ref reader),
             NodeIdRequestManifest => new NodeIdRequest(reader.ReadUuid()),
             NodeIdResponseManifest => new NodeIdResponse(reader.ReadInt32()),
-            _ => throw new System.Runtime.Serialization.SerializationException($"Unknown manifest '{manifest}'."),
+            _ => throw new SerializationException($"Unknown manifest '{manifest}'."),
         };
         if (reader.Failed || message is null)
         {
-            throw new System.Runtime.Serialization.SerializationException(
-                $"A message '{manifest}' of {bytes.Length} bytes cannot be read.");
+            throw new SerializationException($"A message '{manifest}' of {bytes.Length} bytes cannot be read.");
         }
 
         return message;
@@ -137,8 +131,7 @@ public sealed class NodeMessageSerializer(ExtendedActorSystem system) : Serializ
     private static void WriteHandshakeResponse(ref ProtocolWriter writer, HandshakeResponse response)
     {
         writer.WriteInt32(response.NodeId);
-        // An earlier version would accept NoId (-1) as a voter's id, but ignores a node with an empty directory id. A
-        // node without an id therefore writes an empty directory id here, and appends the real one to the message.
+        // For a node without an id, the format has the directory id after the seed list.
         writer.WriteUuid(response.NodeId == NodeIdDecision.NoId ? Guid.Empty : response.DirectoryId);
         writer.WriteString(compact: false, nullable: false, response.ClusterId);
         writer.WriteString(compact: false, nullable: false, response.Quorum.Host);
@@ -160,7 +153,7 @@ public sealed class NodeMessageSerializer(ExtendedActorSystem system) : Serializ
 
     private static HandshakeFlags EncodeFlags(HandshakeResponse response)
     {
-        var flags = HandshakeFlags.None;
+        var flags = HandshakeFlags.GivesIds;
         if (response.IsMember)
         {
             flags |= HandshakeFlags.IsMember;
@@ -174,11 +167,6 @@ public sealed class NodeMessageSerializer(ExtendedActorSystem system) : Serializ
         if (response.WouldVote)
         {
             flags |= HandshakeFlags.WouldVote;
-        }
-
-        if (response.GivesIds)
-        {
-            flags |= HandshakeFlags.GivesIds;
         }
 
         if (response.Time is not null)
@@ -197,16 +185,14 @@ public sealed class NodeMessageSerializer(ExtendedActorSystem system) : Serializ
         var quorum =
             new QuorumEndpoint(VoterList.EndpointName, reader.ReadString(compact: false), (ushort)reader.ReadInt32());
         var flags = (HandshakeFlags)reader.ReadInt8();
-        var leaderId = reader.ReadInt32();
-        var voters = VoterList.TryDecode(reader.ReadBytes(compact: false));
-
-        // The message of an earlier version ends here.
-        var join = "";
-        if (!reader.Failed && !reader.IsAtEnd)
+        if (!reader.Failed && !flags.HasFlag(HandshakeFlags.GivesIds))
         {
-            join = reader.ReadString(compact: false);
+            throw new SerializationException(UnsupportedPeers.Explain($"Node {nodeId}"));
         }
 
+        var leaderId = reader.ReadInt32();
+        var voters = VoterList.TryDecode(reader.ReadBytes(compact: false));
+        var join = reader.ReadString(compact: false);
         if (nodeId == NodeIdDecision.NoId)
         {
             directoryId = reader.ReadUuid();
@@ -234,7 +220,6 @@ public sealed class NodeMessageSerializer(ExtendedActorSystem system) : Serializ
             voters,
             join,
             flags.HasFlag(HandshakeFlags.WouldVote),
-            flags.HasFlag(HandshakeFlags.GivesIds),
             time);
     }
 }

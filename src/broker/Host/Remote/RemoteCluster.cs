@@ -35,7 +35,6 @@ internal sealed partial class RemoteCluster : IClusterAccess, INodeService
     private Task _watching = Task.CompletedTask;
     private volatile string? _lastError;
     private volatile int _identitySlot = NoSlot;
-    private bool _isSlotHidden;
 
     public RemoteCluster(
         NodeConfiguration configuration,
@@ -166,7 +165,7 @@ internal sealed partial class RemoteCluster : IClusterAccess, INodeService
             if (_security.SharedLogin is { } sharedLogin
                 && await sharedLogin.BypassesAclsAsync(_client.Admin, cluster, cancellation))
             {
-                _terminator.FailAsMisconfigured(SharedLoginCheck.Refusal);
+                _terminator.FailAsMisconfigured(SharedLoginCheck.ErrorMessage);
             }
 
             await LearnIdentitySlotAsync(cancellation);
@@ -205,28 +204,11 @@ internal sealed partial class RemoteCluster : IClusterAccess, INodeService
 
     private async Task LearnIdentitySlotAsync(CancellationToken cancellation)
     {
-        if (IdentitySlot is not null || _isSlotHidden)
-        {
-            return;
-        }
-
-        try
+        if (IdentitySlot is null)
         {
             _identitySlot = await _client.Admin.FindIdentitySlotAsync(cancellation) ?? NoSlot;
         }
-        catch (ClientException e) when (e.Code == ErrorCode.ClusterAuthorizationFailed)
-        {
-            // Brokers before 0.5.0 check a permission. Asking again would fill their audit log with denials.
-            _isSlotHidden = true;
-            SlotIsHidden(_log);
-        }
     }
-
-    [LoggerMessage(
-        Level = LogLevel.Information,
-        Message = "This node lacks Describe on the cluster. If the cluster has a mirror, grant that and restart this "
-            + "node, or its schemas and queries may get ids that the source has given too")]
-    private static partial void SlotIsHidden(ILogger log);
 
     [LoggerMessage(
         Level = LogLevel.Warning,

@@ -10,7 +10,7 @@ namespace Milena.Host.Remote;
 /// <remarks><see cref="Configuration.NodeKeys.AllowSharedLogin"/> does not permit that.</remarks>
 internal sealed class SharedLoginCheck(TimeProvider time)
 {
-    public const string Refusal =
+    public const string ErrorMessage =
         "All clients of this node would have the permissions of its own user, which administers a cluster with ACLs. "
             + "Set authorizer.class.name as on the brokers, or give the node a user without Alter on the cluster.";
 

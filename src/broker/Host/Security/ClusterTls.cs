@@ -29,12 +29,8 @@ internal sealed class ClusterTls
 
         // A listener's certificate is for its advertised address, which need not be that of the ports between nodes.
         // The rule or the password tells whether the peer is a node.
-        var anyHost = stores.Options with { CheckHostName = false };
-        _quorumOptions = isExplicit ? stores.Options : anyHost;
-
-        // On the Akka port, nodes of 0.4.0 and earlier speak only TLS 1.2, with the system's cipher suites.
-        var lenient = anyHost with { Protocols = anyHost.Protocols | SslProtocols.Tls12, CipherSuites = [] };
-        _akkaOptions = isExplicit ? lenient : anyHost;
+        _akkaOptions = stores.Options with { CheckHostName = false };
+        _quorumOptions = isExplicit ? stores.Options : _akkaOptions;
     }
 
     public CertificateStores Stores { get; }

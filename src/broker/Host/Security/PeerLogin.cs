@@ -21,8 +21,7 @@ internal sealed record PeerLogin(ClientSecurity? Security, string? LocalOnlyReas
         var hasAuthorizer = authorizer != AllowAllAuthorizer.Instance;
         if (hasAuthorizer && BrokerSecurity.LogsInByCertificate(configuration))
         {
-            // Services must keep working at brokers of 0.4.0, which cannot tell them from their node.
-            security = nodeLogin?.AsByCertificate(login, isRequired: !isService);
+            security = nodeLogin?.AsByCertificate(login);
         }
 
         // If this node cannot log in on behalf of the user, other brokers would authorize the user's requests as the

@@ -13,7 +13,6 @@ using Milena.Host.Configuration;
 using Milena.Host.Membership;
 using Milena.Host.Recovery;
 using Milena.Protocol;
-using Milena.Replication;
 using Milena.Storage;
 
 namespace Milena.Host.Services;
@@ -222,16 +221,11 @@ internal sealed class MetadataService : INodeService, IMetadataLogListener
 
     /// <summary>
     /// Quorum traffic is enough: Akka admits a restarted node only while it reaches all members, and the broker must not
-    /// wait for that. A broker of 0.4.0 or earlier must, because it cannot start its replicas before.
+    /// wait for that.
     /// </summary>
-    private bool IsBrokerPresent(BrokerRegistration broker)
-    {
-        var presence = new Presence(Cluster.Get(_node.System));
-        var canStartReplicas = broker.Supports(ReplicaSharding.OwnShardFeature) || presence.IsReachable(broker);
-        var isHeard = Status.HasContactWith(broker.Id, _node.Configuration.Timeouts.QuorumFetch)
-            || presence.IsHeardDirectly(broker);
-        return canStartReplicas && isHeard;
-    }
+    private bool IsBrokerPresent(BrokerRegistration broker) =>
+        Status.HasContactWith(broker.Id, _node.Configuration.Timeouts.QuorumFetch)
+        || new Presence(Cluster.Get(_node.System)).IsHeardDirectly(broker);
 
     public void BecameLeader(int epoch)
     {

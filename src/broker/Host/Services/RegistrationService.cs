@@ -4,7 +4,6 @@ using Milena.Metadata.Controller;
 using Milena.Metadata.Image;
 using Milena.Metadata.Releases;
 using Milena.Protocol;
-using Milena.Replication;
 using Milena.Security.Authentication;
 using Milena.Settings;
 
@@ -101,13 +100,7 @@ internal sealed class RegistrationService(
 
         if (settings.Find(DelegationTokens.KeySetting) is { Length: > 0 })
         {
-            yield return CreateOnOffFeature(TokenDecisions.Feature);
+            yield return new() { Name = TokenDecisions.Feature, MinSupportedVersion = 0, MaxSupportedVersion = 1 };
         }
-
-        yield return CreateOnOffFeature(IdleFetchWait.Feature);
-        yield return CreateOnOffFeature(ReplicaSharding.OwnShardFeature);
     }
-
-    private static BrokerRegistrationRequest.Feature CreateOnOffFeature(string name) =>
-        new() { Name = name, MinSupportedVersion = 0, MaxSupportedVersion = 1 };
 }

@@ -1,7 +1,5 @@
 using Akka.Actor;
-using Akka.Cluster;
 using Milena.Metadata.Image;
-using Milena.Host.Membership;
 using Milena.Replication;
 
 namespace Milena.Host.Services;
@@ -25,19 +23,9 @@ internal sealed class ReplicasService(NodeBootstrap node, ReplicaHost replicas, 
     /// <summary>Starts the actors. They need no stop, because they end with the actor system.</summary>
     public async Task StartAsync(CancellationToken stopping)
     {
-        var region = await ReplicaSharding.StartAsync(node.System, replicas, FindBrokerAddress);
+        var region = await ReplicaSharding.StartAsync(node.System, replicas);
         var manager = node.System.ActorOf(
             ReplicaManager.Props(replicas, region, node.Configuration.Kafka), "replica-manager");
         metadata.ObserveAll(change => manager.Tell(new ReplicaManager.Changed(change), ActorRefs.NoSender));
-    }
-
-    private Address? FindBrokerAddress(int brokerId)
-    {
-        if (brokerId == node.Configuration.NodeId)
-        {
-            return Cluster.Get(node.System).SelfAddress;
-        }
-
-        return metadata.Current.Brokers.TryGetValue(brokerId, out var broker) ? NodeAddress.Of(broker) : null;
     }
 }

@@ -68,7 +68,7 @@ internal sealed class TierStoreService(
         }
     }
 
-    /// <summary>Earlier versions have added a line for each store that got records.</summary>
+    /// <summary>A file of 0.5.0 has a line for each store that got records. The first start leaves one.</summary>
     private string[] ReadRecordedStores()
     {
         if (!disk.FileExists(_path))

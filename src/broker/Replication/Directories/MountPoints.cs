@@ -23,8 +23,7 @@ internal sealed partial class MountPoints(LogDirectories directories, ILogger lo
     {
         ForEachOnlineDirectory(directory => _entries.UnionWith(directory.ReadMountPoints()));
 
-        // A missing disk may have a new path, or an earlier release has stored none. Any new, empty directory may then
-        // be its mount point.
+        // A missing disk may have a new path. Any new, empty directory may then be its mount point.
         var newDirectories = directories.All.Where(IsNewAndEmpty).ToList();
         foreach (var missingId in missingIds.Where(id => !FindStandIns(id).Any()))
         {

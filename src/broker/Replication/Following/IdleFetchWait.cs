@@ -1,5 +1,3 @@
-using Milena.Metadata.Image;
-
 namespace Milena.Replication;
 
 /// <summary>
@@ -7,11 +5,8 @@ namespace Milena.Replication;
 /// others, and empty fetches would be most of what it does at rest.
 /// </summary>
 /// <remarks>Records and offsets are not delayed, because each change of a partition ends the wait.</remarks>
-public static class IdleFetchWait
+internal static class IdleFetchWait
 {
-    /// <summary>Leaders without this feature would take a follower that waits so long for a silent one.</summary>
-    public const string Feature = "milena.idle.fetches";
-
     /// <summary>Idle fetches end at multiples of it, so that a broker wakes up once for all of them.</summary>
     private static readonly TimeSpan Period = TimeSpan.FromSeconds(6);
 
@@ -19,11 +14,10 @@ public static class IdleFetchWait
     private static readonly TimeSpan Longest = Period + Shortest;
 
     /// <summary>How long a fetch may wait that follows an empty response.</summary>
-    internal static TimeSpan Choose(ReplicationSettings settings, BrokerRegistration? leader, DateTimeOffset now)
+    public static TimeSpan Choose(ReplicationSettings settings, DateTimeOffset now)
     {
-        var leaderKnowsFeature = leader?.Supports(Feature) == true;
         // With replica.fetch.min.bytes, records wait for the end of the fetch.
-        if (settings.IsMaxWaitSet || settings.MinBytes > 1 || !leaderKnowsFeature)
+        if (settings.IsMaxWaitSet || settings.MinBytes > 1)
         {
             return settings.MaxWait;
         }

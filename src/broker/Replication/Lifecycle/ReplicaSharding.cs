@@ -1,7 +1,7 @@
+using System.Collections.Immutable;
 using System.Text;
 using Akka;
 using Akka.Actor;
-using Akka.Cluster;
 using Akka.Cluster.Sharding;
 
 namespace Milena.Replication;
@@ -14,9 +14,6 @@ public static class ReplicaSharding
 {
     public const string TypeName = "replica";
 
-    /// <summary>Registered by brokers that start their shard without the shard coordinator.</summary>
-    public const string OwnShardFeature = "milena.own.shard";
-
     // Akka's types for these messages are internal. Their wire format is public, and stays the same across versions.
     private const int ShardingSerializerId = 13;
     private const string HostShardManifest = "BF";
@@ -26,18 +23,16 @@ public static class ReplicaSharding
     /// </summary>
     /// <remarks>
     /// The shard's home is known, so the region does not ask the shard coordinator, which decides only with a majority
-    /// of all nodes. The coordinator still runs, because nodes of 0.4.0 and earlier ask it.
+    /// of all nodes.
     /// </remarks>
-    /// <param name="brokerAddress">The Akka address of a broker; null while the broker is unknown or down.</param>
-    public static async Task<IActorRef> StartAsync(
-        ActorSystem system, ReplicaHost host, Func<int, Address?> brokerAddress)
+    public static async Task<IActorRef> StartAsync(ActorSystem system, ReplicaHost host)
     {
         var region = await ClusterSharding.Get(system).StartAsync(
             TypeName,
             entityId => ReplicaActor.Props(host, ReplicaId.Parse(entityId)),
             ClusterShardingSettings.Create(system),
             new ReplicaMessageExtractor(),
-            new BrokerPinnedAllocation(Cluster.Get(system), brokerAddress),
+            new NoAllocation(),
             PoisonPill.Instance).ConfigureAwait(false);
         region.Tell(CreateHostShardMessage(system, ReplicaId.ShardIdOf(host.BrokerId)), ActorRefs.NoSender);
         // Akka's own task in this phase waits for the coordinator to move the shard, or for the region's end.
@@ -63,6 +58,21 @@ public static class ReplicaSharding
 
     /// <summary>A message and the replica it is for.</summary>
     public sealed record Envelope(ReplicaId Id, object Message) : INoSerializationVerificationNeeded;
+
+    /// <summary>Akka always runs a coordinator, whose default strategy could move a shard off its disk.</summary>
+    private sealed class NoAllocation : IShardAllocationStrategy
+    {
+        public Task<IActorRef> AllocateShard(
+            IActorRef requester,
+            string shardId,
+            IImmutableDictionary<IActorRef, IImmutableList<string>> currentShardAllocations) =>
+            Task.FromResult<IActorRef>(ActorRefs.Nobody);
+
+        public Task<IImmutableSet<string>> Rebalance(
+            IImmutableDictionary<IActorRef, IImmutableList<string>> currentShardAllocations,
+            IImmutableSet<string> rebalanceInProgress) =>
+            Task.FromResult<IImmutableSet<string>>(ImmutableHashSet<string>.Empty);
+    }
 
     private sealed class ReplicaMessageExtractor : IMessageExtractor
     {

@@ -11,8 +11,7 @@ namespace Milena.Client;
 /// </summary>
 public static class MirrorAdministration
 {
-    private const string MirrorsUnsupportedMessage =
-        "This cluster has no mirrors: it is not Milena, or an earlier version of it.";
+    private const string MirrorsUnsupportedMessage = "This cluster has no mirrors: it is not Milena.";
 
     /// <summary>How long the other brokers are waited for, once one has responded.</summary>
     private static readonly TimeSpan StragglerTimeout = TimeSpan.FromSeconds(3);

@@ -48,7 +48,7 @@ internal static class TopicCopies
             settings[name] = value;
         }
 
-        // A single replica is the default of Kafka and of earlier releases, so the cluster's default replaces it.
+        // A single replica is Kafka's default, so the cluster's default replaces it.
         var isFixed = !hasTarget && replicas > 1;
         return copy with { ReplicationFactor = isFixed ? replicas : null, Configs = settings };
     }

@@ -14,7 +14,7 @@ internal sealed record TopicView(string Name, Guid Id, PartitionView[] Partition
     /// <summary>What the brokers require of a schedule topic, or of a topic with a key index.</summary>
     public KeyPartitioning KeyPartitioning { get; init; }
 
-    /// <summary>The partition in which such a topic keeps a key. Brokers of 0.4.0 know only murmur2.</summary>
+    /// <summary>The partition in which such a topic keeps a key.</summary>
     public int FindPartitionOfKey(ReadOnlySpan<byte> key) => KeyPartitioning == KeyPartitioning.Crc32
         ? Partitioners.PartitionByCrc32(key, Partitions.Length)
         : Murmur2Hash.PartitionOf(key, Partitions.Length);

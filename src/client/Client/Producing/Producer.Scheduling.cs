@@ -72,8 +72,8 @@ public sealed partial class Producer
         CancelScheduleAsync(topic, Encoding.UTF8.GetBytes(id), Serdes.For<byte[]>(), cancellation);
 
     /// <exception cref="ClientException">The topic is no schedule topic, or the cluster does not respond.</exception>
-    internal async Task<string> FindScheduleTargetAsync(string topic, CancellationToken cancellation) =>
-        (await _scheduleTargets.FindAsync(topic, cancellation).ConfigureAwait(false)).Target;
+    internal Task<string> FindScheduleTargetAsync(string topic, CancellationToken cancellation) =>
+        _scheduleTargets.FindAsync(topic, cancellation);
 
     private ValueTask<RecordPosition> SendToScheduleTopicAsync<TKey, TValue>(
         string topic, TKey? key, TValue? value, ISerde<TKey> keys, ISerde<TValue> values, string? id,
@@ -86,7 +86,7 @@ public sealed partial class Producer
 
         async Task<OwnedRecord> CreateScheduleRecordAsync()
         {
-            var (target, view) = await _scheduleTargets.FindAsync(topic, cancellation).ConfigureAwait(false);
+            var target = await _scheduleTargets.FindAsync(topic, cancellation).ConfigureAwait(false);
             var preparing = PrepareSerdes(target, key, value, keys, values, headers, cancellation)
                 ?? Task.CompletedTask;
             var record = await SerializeWhenPreparedAsync(
@@ -103,8 +103,7 @@ public sealed partial class Producer
                 };
             }
 
-            // Brokers of 0.4.0 require the key's partition too, but their metadata does not say so.
-            return record with { Partition = view.FindPartitionOfKey(record.Key) };
+            return record;
         }
     }
 }

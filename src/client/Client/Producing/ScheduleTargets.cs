@@ -13,7 +13,7 @@ internal sealed class ScheduleTargets(ClusterLink cluster)
     private readonly ConcurrentDictionary<string, (Guid TopicId, Task<string> Target)> _targetsByTopic = new();
 
     /// <exception cref="ClientException">The topic is no schedule topic, or the cluster does not respond.</exception>
-    public async Task<(string Target, TopicView Topic)> FindAsync(string topic, CancellationToken cancellation)
+    public async Task<string> FindAsync(string topic, CancellationToken cancellation)
     {
         if (!cluster.View.Topics.ContainsKey(topic))
         {
@@ -22,8 +22,7 @@ internal sealed class ScheduleTargets(ClusterLink cluster)
         }
 
         var view = await cluster.GetTopicAsync(topic, cancellation).ConfigureAwait(false);
-        var target = await GetOrRequestTargetAsync(topic, view.Id).WaitAsync(cancellation).ConfigureAwait(false);
-        return (target, view);
+        return await GetOrRequestTargetAsync(topic, view.Id).WaitAsync(cancellation).ConfigureAwait(false);
     }
 
     private Task<string> GetOrRequestTargetAsync(string topic, Guid id)

@@ -64,7 +64,7 @@ internal sealed class ClientTcpTransport(ActorSystem system, Config config) : St
         socket.TryDisableDelay();
         socket.TryEnableKeepAlive();
         var peer = CreateAddress((IPEndPoint)socket.RemoteEndPoint!);
-        var association = StartAssociation(new NetworkStream(socket, ownsSocket: true), peer, isOutgoing: false);
+        var association = StartAssociation(new NetworkStream(socket, ownsSocket: true), peer);
         akka.Notify(new InboundAssociation(association));
         return Task.CompletedTask;
     }

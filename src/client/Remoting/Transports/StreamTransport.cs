@@ -53,7 +53,7 @@ internal abstract class StreamTransport : Transport
             socket.TryEnableKeepAlive();
             var plain = new NetworkStream(socket, ownsSocket: true);
             var stream = await PrepareOutgoingAsync(plain, host, deadline.Token).ConfigureAwait(false);
-            return StartAssociation(stream, remoteAddress, isOutgoing: true);
+            return StartAssociation(stream, remoteAddress);
         }
         catch (Exception e) when (e is SocketException or IOException or OperationCanceledException)
         {
@@ -80,10 +80,10 @@ internal abstract class StreamTransport : Transport
     /// <exception cref="IOException">A handshake has failed. The message says why.</exception>
     protected abstract Task<Stream> PrepareOutgoingAsync(Stream plain, string host, CancellationToken cancellation);
 
-    protected AssociationHandle StartAssociation(Stream stream, Address remote, bool isOutgoing)
+    protected AssociationHandle StartAssociation(Stream stream, Address remote)
     {
         var frames = new FrameStream(stream, _maxFrameBytes);
-        var association = new StreamAssociation(LocalAddress, remote, frames, isOutgoing);
+        var association = new StreamAssociation(LocalAddress, remote, frames);
         StartLoop(() => association.RunAsync(Stopping));
         return association;
     }

@@ -137,7 +137,7 @@ public sealed class RegistryMirror
         var slot = options.IdentitySlot();
         if (slot is null && options.Mirrors().Count > 0)
         {
-            // A mirror's cluster has no slot while its controller runs an earlier version.
+            // The controller may not have given this cluster its slot yet.
             slot = Random.Shared.Next(IdGap);
         }
 

@@ -102,7 +102,7 @@ internal static class DelegationTokenCommands
         catch (ClientException e) when (e.Code is ErrorCode.UnsupportedVersion or ErrorCode.DelegationTokenAuthDisabled)
         {
             throw new CommandException(
-                "A broker has delegation tokens turned off, or is too old for them. To turn them on, set "
+                "A broker has delegation tokens turned off, or does not support them. To turn them on, set "
                     + "delegation.token.secret.key to the same random text on all nodes, and restart one at a time.",
                 ExitCodes.Failure);
         }

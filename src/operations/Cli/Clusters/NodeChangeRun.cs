@@ -70,7 +70,7 @@ internal sealed class NodeChangeRun(Session session, Option<bool> yes)
         await session.Health.RequireQuorumAsync("the nodes", CancellationToken.None).ConfigureAwait(false);
         return await administration.ReadLayoutAsync(CancellationToken.None).ConfigureAwait(false)
             ?? throw new CommandException(
-                "The controller does not report its voters. It must run Milena 0.5.0 or later and respond to this "
+                "The controller does not report its voters. It must run Milena and respond to this "
                     + "client, which needs Describe and DescribeConfigs on the cluster. Try: milena doctor",
                 ExitCodes.Failure);
     }

@@ -1,6 +1,5 @@
 using System.CommandLine;
 using System.CommandLine.Completions;
-using System.Resources;
 using Milena.Cli.Tables;
 using Milena.Client;
 using Milena.Operations.Topics;
@@ -11,8 +10,6 @@ namespace Milena.Cli.Configs;
 internal static class ConfigCommands
 {
     private const string AllBrokers = "all";
-
-    private static readonly ResourceManager SettingDescriptions = new("SettingTexts", typeof(ConfigCommands).Assembly);
 
     public static Command Create() =>
         new("config") { CreateDescribeCommand(), CreateSetCommand(), CreateResetCommand() };
@@ -57,7 +54,7 @@ internal static class ConfigCommands
                     new("setting", setting => setting.Name),
                     new("value", setting => setting.IsSensitive ? "(secret)" : setting.Value),
                     new("source", setting => FormatSource(setting.Source)),
-                    new("meaning", GetDocumentation));
+                    new("meaning", setting => setting.Documentation));
             }) { kind, name, keys, all };
     }
 
@@ -165,28 +162,6 @@ internal static class ConfigCommands
             $"A broker's number is expected, or '{AllBrokers}', not '{name}'. 'milena cluster brokers' shows them."),
         _ => throw new CommandException($"Settings belong to a topic, a broker or a group, not to '{kind}'."),
     };
-
-    /// <summary>
-    /// The broker's documentation of the setting. Brokers before 0.4.0 send none; the text then comes from this
-    /// program's resources.
-    /// </summary>
-    private static string? GetDocumentation(ConfigEntry setting)
-    {
-        if (!string.IsNullOrWhiteSpace(setting.Documentation))
-        {
-            return setting.Documentation;
-        }
-
-        // Most topic settings take their default from a broker setting of the same name with this prefix.
-        const string BrokerPrefix = "log.";
-        var description = SettingDescriptions.GetString(setting.Name, null);
-        if (description is null && setting.Name.StartsWith(BrokerPrefix, StringComparison.Ordinal))
-        {
-            return SettingDescriptions.GetString(setting.Name[BrokerPrefix.Length..], null);
-        }
-
-        return description;
-    }
 
     private static string FormatSource(ConfigSource source) => source switch
     {

@@ -62,7 +62,7 @@ internal sealed class DamagedRecords : ICheck
     private static string FormatAcceptedLoss(NodeReport report, DamageFacts damage)
     {
         var ranges = report.Damage.Where(other => other.Partition == damage.Partition && !other.IsLost).ToList();
-        if (!report.AcceptsLossByRange || ranges.Count == 0)
+        if (ranges.Count == 0)
         {
             return damage.Partition;
         }

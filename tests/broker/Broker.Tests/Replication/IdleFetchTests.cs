@@ -1,7 +1,5 @@
 using Microsoft.Extensions.Time.Testing;
 using Milena.Metadata.Configs;
-using Milena.Metadata.Image;
-using Milena.Protocol;
 using Milena.Replication;
 using Milena.Settings;
 
@@ -21,16 +19,15 @@ public sealed class IdleFetchTests
     public IdleFetchTests() => _liveness = new FollowerLiveness(_time, SilentAfter);
 
     [Theory]
-    [InlineData(IdleFetchWait.Feature, "num.partitions", "1", 6000)]
-    [InlineData("another.feature", "num.partitions", "1", 500)]
-    [InlineData(IdleFetchWait.Feature, "replica.fetch.wait.max.ms", "500", 500)]
-    [InlineData(IdleFetchWait.Feature, "replica.fetch.min.bytes", "2", 500)]
-    [InlineData(IdleFetchWait.Feature, "replica.lag.time.max.ms", "10000", 500)]
-    [InlineData(IdleFetchWait.Feature, "replica.socket.timeout.ms", "10000", 500)]
+    [InlineData("num.partitions", "1", 6000)]
+    [InlineData("replica.fetch.wait.max.ms", "500", 500)]
+    [InlineData("replica.fetch.min.bytes", "2", 500)]
+    [InlineData("replica.lag.time.max.ms", "10000", 500)]
+    [InlineData("replica.socket.timeout.ms", "10000", 500)]
     public void An_idle_fetch_waits_longer_only_where_that_changes_nothing(
-        string leaderFeature, string setting, string value, int expectedMs)
+        string setting, string value, int expectedMs)
     {
-        Assert.Equal(expectedMs, ChooseWaitMs(leaderFeature, new StaticSettings([new(setting, value)])));
+        Assert.Equal(expectedMs, ChooseWaitMs(new StaticSettings([new(setting, value)])));
     }
 
     [Theory]
@@ -40,7 +37,7 @@ public sealed class IdleFetchTests
     public void Idle_fetches_end_together_but_never_at_once(int startMs, int expectedMs)
     {
         _time.Advance(TimeSpan.FromMilliseconds(startMs));
-        Assert.Equal(expectedMs, ChooseWaitMs(IdleFetchWait.Feature, StaticSettings.Defaults));
+        Assert.Equal(expectedMs, ChooseWaitMs(StaticSettings.Defaults));
     }
 
     [Fact]
@@ -90,12 +87,9 @@ public sealed class IdleFetchTests
         Assert.False(_liveness.IsSilent(Follower));
     }
 
-    private double ChooseWaitMs(string leaderFeature, StaticSettings brokerSettings)
+    private double ChooseWaitMs(StaticSettings brokerSettings)
     {
-        var metadata = new MetadataStore();
-        var leader = new RegisterBrokerRecord { BrokerId = 1, Features = [new() { Name = leaderFeature }] };
-        metadata.Apply([leader], lastOffset: 0, epoch: 1, isSnapshot: false);
         var settings = ReplicationSettings.From(new ConfigResolver(brokerSettings, Follower));
-        return IdleFetchWait.Choose(settings, metadata.Current.Brokers[1], _time.GetUtcNow()).TotalMilliseconds;
+        return IdleFetchWait.Choose(settings, _time.GetUtcNow()).TotalMilliseconds;
     }
 }

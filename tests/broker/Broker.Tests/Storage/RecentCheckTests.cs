@@ -163,7 +163,7 @@ public sealed class RecentCheckTests
     private static void AssertFetchStopsAtDamage(Log log)
     {
         Assert.Equal(IntactBytes, MeasureFetch(log, offset: 0));
-        Assert.True(log.NeedsRepair);
+        Assert.True(log.Repair.IsNeeded);
     }
 
     /// <returns>The segment's path.</returns>

@@ -125,7 +125,7 @@ public sealed class SegmentPaddingTests
             Recover(content);
 
             Assert.Equal(firstOffset + keptBatches, Log.LogEndOffset);
-            Assert.Empty(Log.Damage);
+            Assert.Empty(Log.Repair.Damage);
             Assert.True(cutsIntactBatch == Log.Recovery.HasCutLaterBatches, $"sectors {subset:b}");
             Assert.Equal(cutsIntactBatch, FindDamagedFiles().Count > 0);
             FindDamagedFiles().ForEach(_fixture.Disk.DeleteFile);
@@ -181,7 +181,7 @@ public sealed class SegmentPaddingTests
 
         Recover(content, checkpoint: lostOffset + 3);
 
-        Assert.Equal(lostOffset, Assert.Single(Log.Damage).From);
+        Assert.Equal(lostOffset, Assert.Single(Log.Repair.Damage).From);
         Assert.Equal(lostOffset + 3, Log.LogEndOffset);
     }
 
@@ -195,7 +195,7 @@ public sealed class SegmentPaddingTests
 
         Recover(before, checkpoint: end);
 
-        Assert.Equal(end, Log.ExpectedEndOffset);
+        Assert.Equal(end, Log.Completeness.ExpectedEndOffset);
     }
 
     [Fact]

@@ -56,7 +56,7 @@ public sealed class BrokerCertificateLoginTests
         Assert.NotEqual(ErrorCode.None, await InitProducerAsAsync(NodeContext.RequesterOf("reports")));
 
         var ofAlice = LoginOf("CN=alice");
-        var asNode = new ClientSecurity(ofAlice).AsByCertificate("User:CN=node", isRequired: true);
+        var asNode = new ClientSecurity(ofAlice).AsByCertificate("User:CN=node");
         var error = await Assert.ThrowsAsync<IOException>(() => WireConnection.ConnectAsync(
             "127.0.0.1", cluster[2].Bound[0].Port, "test", Wait.Timeout, CancellationToken.None, asNode));
         Assert.Contains("not in its super.users", error.Message, StringComparison.Ordinal);

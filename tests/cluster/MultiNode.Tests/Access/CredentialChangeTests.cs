@@ -142,7 +142,7 @@ public sealed class CredentialChangeTests
     }
 
     [Fact]
-    public async Task The_Akka_port_keeps_the_TLS_version_of_old_nodes_and_the_connection_limits_of_clients()
+    public async Task The_Akka_port_keeps_to_the_TLS_versions_and_the_connection_limits()
     {
         using var files = await SecuredFiles.CreateAsync(nodes: 1);
         using var logs = new CapturedLogs();
@@ -156,13 +156,14 @@ public sealed class CredentialChangeTests
 
         using var socket = new TcpClient();
         await socket.ConnectAsync(IPAddress.Loopback, cluster.ClusterPortOf(1), Wait.Token());
-        var ofOldNode = files.Admin.Tls! with
+        var withTls12 = files.Admin.Tls! with
         {
             KeyStoreFile = files.PathOf("node-1.pem"),
             Protocols = SslProtocols.Tls12,
         };
-        await using var tls = await ClientTls.OpenAsync(
-            socket.GetStream(), "localhost", new CertificateStores(ofOldNode, TimeProvider.System), Wait.Token());
+        var stores = new CertificateStores(withTls12, TimeProvider.System);
+        await Assert.ThrowsAnyAsync<IOException>(
+            async () => await ClientTls.OpenAsync(socket.GetStream(), "localhost", stores, Wait.Token()));
 
         await using var transport =
             RemotingTransport.WithTls(files.Admin, settings: new() { OpenTimeout = Wait.Timeout });

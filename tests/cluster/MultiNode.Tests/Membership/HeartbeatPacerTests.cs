@@ -5,7 +5,6 @@ using Milena.Host.Membership;
 using Milena.Metadata.Image;
 using Milena.Metadata.Quorum;
 using Milena.Protocol;
-using Milena.Replication;
 using Milena.Support;
 using Milena.Support.Nodes;
 
@@ -63,8 +62,6 @@ public sealed class HeartbeatPacerTests : IAsyncLifetime
         Assert.False(IsLargeAndHealthy(state.Copy(members: state.Members.Remove(state.Members[1]))));
         Assert.False(IsLargeAndHealthy(state.Copy(unreachable: [state.Members[1]])));
         Assert.True(IsLargeAndHealthy(state));
-        RegisterBroker(id: 5, isFenced: false, isUpgraded: false);
-        Assert.False(IsLargeAndHealthy(state));
     }
 
     private bool IsLargeAndHealthy(ClusterEvent.CurrentClusterState state) =>
@@ -91,7 +88,7 @@ public sealed class HeartbeatPacerTests : IAsyncLifetime
         pacer.PauseOrResumeIfDue(status);
     }
 
-    private void RegisterBroker(int id, bool isFenced, bool isUpgraded = true)
+    private void RegisterBroker(int id, bool isFenced)
     {
         var address = _members[id].SelfAddress;
         var offset = _metadata.Current.Offset + 1;
@@ -100,7 +97,6 @@ public sealed class HeartbeatPacerTests : IAsyncLifetime
             BrokerId = id,
             BrokerEpoch = offset,
             Fenced = isFenced,
-            Features = isUpgraded ? [new() { Name = ReplicaSharding.OwnShardFeature, MaxSupportedVersion = 1 }] : [],
             EndPoints =
                 [new() { Name = BrokerEndPoint.ClusterListener, Host = address.Host!, Port = (ushort)address.Port! }],
         };

@@ -1,5 +1,3 @@
-using System.Security.Cryptography;
-using System.Text;
 using Milena.Host;
 using Milena.Host.Configuration;
 using Milena.Host.Membership;
@@ -84,24 +82,16 @@ public sealed class NodeIdTests
     }
 
     [Fact]
-    public void A_cluster_id_starts_with_a_dash_only_for_compatibility_with_an_older_initial_voter()
+    public void A_cluster_id_never_starts_with_a_dash()
     {
         var random = new Random(1);
-        var dashes = 0;
         for (var i = 0; i < 500; i++)
         {
-            var first = InitialVoter(1, "a", random);
-            var second = InitialVoter(2, "b", random);
-            var text = $"1:{Uuid.ToText(first.DirectoryId)}\n2:{Uuid.ToText(second.DirectoryId)}";
-            var legacyClusterId = Uuid.ToText(new Guid(SHA256.HashData(Encoding.UTF8.GetBytes(text)).AsSpan(0, 16)));
-            dashes += legacyClusterId[0] == '-' ? 1 : 0;
-            Assert.Equal(legacyClusterId, InitialVoters.DeriveClusterId([first, second with { GivesIds = false }]));
-            Assert.NotEqual('-', InitialVoters.DeriveClusterId([second, first])[0]);
+            var id = InitialVoters.DeriveClusterId([InitialVoter(1, "a", random), InitialVoter(2, "b", random)]);
+            Assert.NotEqual('-', id[0]);
         }
-
-        Assert.NotEqual(0, dashes);
     }
 
     private static HandshakeResponse InitialVoter(int id, string host, Random random) =>
-        new(id, Uuid.New(random), "", new QuorumEndpoint("CONTROLLER", host, 4054), false, false, -1, VoterSet.Empty, GivesIds: true);
+        new(id, Uuid.New(random), "", new QuorumEndpoint("CONTROLLER", host, 4054), false, false, -1, VoterSet.Empty);
 }

@@ -1,3 +1,4 @@
+using System.Runtime.Serialization;
 using Akka.Actor;
 using Akka.TestKit.Xunit2;
 using Milena.Host.Membership;
@@ -9,8 +10,6 @@ namespace Milena.MultiNode.Tests.Membership;
 public sealed class NodeMessageSerializerTests() : TestKit(QuietSystem.LongTimeouts)
 {
     private static readonly Guid Directory = new("01020304-0506-0708-090a-0b0c0d0e0f10");
-    private const string ResponseHexWithoutJoinField = "000000070102030405060708090A0B0C0D0E0F1000016300016800000FD603FFFFFFFF0000002F"
-        + "0000020000000701" + "02030405060708090A0B0C0D0E0F10020B434F4E54524F4C4C455202680FD60000000001000000";
 
     private static readonly QuorumEndpoint Quorum = new("CONTROLLER", "h", 4054);
 
@@ -21,26 +20,26 @@ public sealed class NodeMessageSerializerTests() : TestKit(QuietSystem.LongTimeo
         var alone = VoterSet.Of(new Voter(new ReplicaKey(7, Directory), [Quorum]));
         AssertBytes(
             "na",
-            ResponseHexWithoutJoinField + "0001" + "6A",
+            "000000070102030405060708090A0B0C0D0E0F1000016300016800000FD60BFFFFFFFF0000002F0000020000000701"
+                + "02030405060708090A0B0C0D0E0F10020B434F4E54524F4C4C455202680FD60000000001000000" + "00016A",
             new HandshakeResponse(
                 7, Directory, "c", Quorum, IsMember: true, KnowsAsker: true, LeaderId: -1, alone, Join: "j"));
         AssertBytes(
             "na",
-            "000000070102030405060708090A0B0C0D0E0F10000000016800000FD604FFFFFFFF0000000400000100" + "0000",
+            "000000070102030405060708090A0B0C0D0E0F10000000016800000FD60CFFFFFFFF0000000400000100" + "0000",
             new HandshakeResponse(
                 7, Directory, "", Quorum, IsMember: false, KnowsAsker: false, LeaderId: -1, VoterSet.Empty,
                 WouldVote: true));
-        // Without a node id, the directory id is zero where earlier versions read it.
+        // Without a node id, the directory id comes last.
         AssertBytes(
             "na",
             "FFFFFFFF00000000000000000000000000000000000000016800000FD608FFFFFFFF0000000400000100" + "0000"
                 + "0102030405060708090A0B0C0D0E0F10",
             new HandshakeResponse(
-                -1, Directory, "", Quorum, IsMember: false, KnowsAsker: false, LeaderId: -1, VoterSet.Empty,
-                GivesIds: true));
+                -1, Directory, "", Quorum, IsMember: false, KnowsAsker: false, LeaderId: -1, VoterSet.Empty));
         AssertBytes(
             "na",
-            "000000070102030405060708090A0B0C0D0E0F10000000016800000FD610FFFFFFFF0000000400000100" + "0000"
+            "000000070102030405060708090A0B0C0D0E0F10000000016800000FD618FFFFFFFF0000000400000100" + "0000"
                 + "00000000000003E8",
             new HandshakeResponse(
                 7, Directory, "", Quorum, IsMember: false, KnowsAsker: false, LeaderId: -1, VoterSet.Empty,
@@ -50,11 +49,15 @@ public sealed class NodeMessageSerializerTests() : TestKit(QuietSystem.LongTimeo
     }
 
     [Fact]
-    public void An_older_handshake_response_without_the_Join_field_can_be_read()
+    public void A_handshake_of_the_first_release_is_refused_with_the_way_to_upgrade()
     {
-        var response = (HandshakeResponse)new NodeMessageSerializer((ExtendedActorSystem)Sys)
-            .FromBinary(Convert.FromHexString(ResponseHexWithoutJoinField), "na");
-        Assert.Equal((7, "c", ""), (response.NodeId, response.ClusterId, response.Join));
+        var bytes = Convert.FromHexString(
+            "000000070102030405060708090A0B0C0D0E0F10000000016800000FD600FFFFFFFF0000000400000100");
+        var serializer = new NodeMessageSerializer((ExtendedActorSystem)Sys);
+
+        var error = Assert.Throws<SerializationException>(() => serializer.FromBinary(bytes, "na"));
+
+        Assert.Contains("Upgrade the cluster to 0.5.0 first", error.Message, StringComparison.Ordinal);
     }
 
     private void AssertBytes(string manifest, string hex, object message)
@@ -65,7 +68,6 @@ public sealed class NodeMessageSerializerTests() : TestKit(QuietSystem.LongTimeo
         Assert.True(hex == Convert.ToHexString(bytes), $"{manifest} is {Convert.ToHexString(bytes)} now");
         // Trailing bytes, which a later version may add, are ignored.
         Assert.Equal(hex, Convert.ToHexString(serializer.ToBinary(serializer.FromBinary([.. bytes, 1, 2], manifest))));
-        Assert.Throws<System.Runtime.Serialization.SerializationException>(
-            () => serializer.FromBinary(bytes[..^1], manifest));
+        Assert.Throws<SerializationException>(() => serializer.FromBinary(bytes[..^1], manifest));
     }
 }

@@ -348,17 +348,12 @@ public sealed class CheckTests
         Assert.StartsWith("Consumers may get aborted records", finding.Remedy);
     }
 
-    [Theory]
-    [InlineData(true, "accept-loss=orders-0:5-20 ")]
-    [InlineData(false, "accept-loss=orders-0 ")]
-    public void The_remedy_for_damage_names_offsets_if_the_broker_takes_them(bool takesRanges, string expected)
+    [Fact]
+    public void The_remedy_for_damage_names_its_offsets()
     {
+        const string expected = "accept-loss=orders-0:5-20 ";
         var damage = new DamageFacts("orders-0", 5, 8, "a wrong CRC", IsLost: false, HasOtherReplicas: false);
-        var report = new NodeReport
-        {
-            Damage = [damage, damage with { From = 20, To = 21 }],
-            AcceptsLossByRange = takesRanges,
-        };
+        var report = new NodeReport { Damage = [damage, damage with { From = 20, To = 21 }] };
 
         var findings = new DamagedRecords().Check(Brokers(BrokerWithDirectories(new("/a")) with { Report = report }));
 
