@@ -6,6 +6,7 @@ using Milena.Metadata.Controller;
 using Milena.Metadata.Image;
 using Milena.Model;
 using Milena.Network;
+using Milena.Protocol;
 using Milena.Replication;
 using Milena.Security.Quotas;
 using Milena.Security.Rules;
@@ -29,10 +30,8 @@ public sealed record BrokerContext(
 {
     private static readonly TimeSpan MaxLeaderWait = TimeSpan.FromSeconds(5);
 
-    /// <summary>
-    /// Produces one of the <see cref="NodeReports"/> by name. Null if the broker is not hosted in a full node.
-    /// </summary>
-    public Func<string, Task<string>>? Report { get; init; }
+    /// <summary>Writes any report but that on access. Null if the broker is not hosted in a full node.</summary>
+    public Func<ReportKind, Task<string>>? Report { get; init; }
 
     /// <summary>Null if the broker is not hosted in a full node, or has no authorizer.</summary>
     public Func<AccessReport>? ReportAccess { get; init; }

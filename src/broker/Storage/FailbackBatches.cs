@@ -24,10 +24,9 @@ internal sealed class FailbackBatches(LogSegments segments, ProducerStates produ
     private int _truncations;
 
     /// <summary>Remembers an appended batch if it is a replay.</summary>
-    /// <param name="sent">The header before the leader has set its epoch.</param>
-    public void TrackAppend(in RecordBatchHeader sent, long baseOffset)
+    public void TrackAppend(in RecordBatchHeader stored, uint originalCrc)
     {
-        if (FailbackReplay.FindOriginalCrc(sent) is not { } crc)
+        if (originalCrc == FailbackReplay.NoCrc || !FailbackReplay.HasReplayProducer(stored) || stored.IsTransactional)
         {
             return;
         }
@@ -38,8 +37,8 @@ internal sealed class FailbackBatches(LogSegments segments, ProducerStates produ
             _batches.Dequeue();
         }
 
-        _batches.Enqueue((new Fingerprint(crc, sent.BatchLength, sent.BaseTimestamp), baseOffset));
-        _lastOffset = baseOffset + sent.LastOffsetDelta;
+        _batches.Enqueue((new Fingerprint(originalCrc, stored.BatchLength, stored.BaseTimestamp), stored.BaseOffset));
+        _lastOffset = stored.LastOffset;
     }
 
     /// <summary>Whether a batch can be appended without <see cref="FindReplayOffset"/>. Reads no file.</summary>

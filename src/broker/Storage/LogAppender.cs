@@ -24,7 +24,8 @@ internal sealed class LogAppender(
     private long _rollJitterMs = ChooseRollJitterMs(folder);
 
     /// <inheritdoc cref="Log.Append"/>
-    public AppendResult AppendAsLeader(Span<byte> batch, int leaderEpoch, AppendOrigin origin, long entry)
+    public AppendResult AppendAsLeader(
+        Span<byte> batch, int leaderEpoch, AppendOrigin origin, long entry, uint originalCrc)
     {
         folder.ThrowIfUnusable();
         if (RecordBatchHeader.TryRead(batch, out var header) != ErrorCode.None || header.SizeInBytes != batch.Length)
@@ -72,7 +73,6 @@ internal sealed class LogAppender(
             }
         }
 
-        var sent = header;
         header = Stamp(batch, header, leaderEpoch, pendingRecords: 0);
         try
         {
@@ -92,7 +92,7 @@ internal sealed class LogAppender(
             throw FailAppend(error);
         }
 
-        _failbackBatches.TrackAppend(sent, header.BaseOffset);
+        _failbackBatches.TrackAppend(header, originalCrc);
         return CreateResult(header);
     }
 

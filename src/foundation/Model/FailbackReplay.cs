@@ -2,8 +2,8 @@ namespace Milena.Model;
 
 /// <summary>How a failback marks the batches that it replays outside of transactions.</summary>
 /// <remarks>
-/// The replay replaces a batch's producer, and so its CRC. It sends the original CRC in the field of the leader epoch,
-/// which every leader overwrites. A Milena leader recognizes the original by that CRC if its producer resends it.
+/// The replay replaces a batch's producer, and so its CRC. It sends the original CRC in the request's field
+/// <c>OriginalCrc</c>. A Milena leader recognizes the original by that CRC if its producer resends it.
 /// </remarks>
 internal static class FailbackReplay
 {
@@ -13,17 +13,12 @@ internal static class FailbackReplay
     /// <summary>The prefix of the transactional ids with which transactions are replayed.</summary>
     public const string TransactionalIdPrefix = "milena-back-";
 
+    /// <summary>The original CRC of a batch that no leader needs to recognize.</summary>
+    public const uint NoCrc = 0;
+
     public static bool HasReplayProducer(in RecordBatchHeader header) => header.ProducerId >= FirstProducerId;
 
-    /// <summary>The leader epoch to send with the replay of a batch.</summary>
-    public static int EncodeOriginalCrc(in RecordBatchHeader original) =>
-        original is { HasProducerId: true, IsTransactional: false } ? (int)original.Crc : RecordBatchHeader.None;
-
-    /// <param name="sent">The header before the leader has set its epoch.</param>
-    /// <returns>Null unless the batch is the replay of an idempotent producer's.</returns>
-    public static uint? FindOriginalCrc(in RecordBatchHeader sent)
-    {
-        var isPlainReplay = HasReplayProducer(sent) && !sent.IsTransactional;
-        return isPlainReplay && sent.LeaderEpoch != RecordBatchHeader.None ? (uint)sent.LeaderEpoch : null;
-    }
+    /// <summary>The CRC to send with the replay of a batch. Only an idempotent producer resends its batches.</summary>
+    public static uint GetOriginalCrc(in RecordBatchHeader original) =>
+        original is { HasProducerId: true, IsTransactional: false } ? original.Crc : NoCrc;
 }

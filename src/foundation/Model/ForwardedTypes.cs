@@ -8,5 +8,4 @@ using Milena.Model;
 [assembly: TypeForwardedTo(typeof(Invariant))]
 [assembly: TypeForwardedTo(typeof(MemoryLimitException))]
 [assembly: TypeForwardedTo(typeof(MemoryReservation))]
-[assembly: TypeForwardedTo(typeof(NodeReports))]
 [assembly: TypeForwardedTo(typeof(ServiceMemory))]

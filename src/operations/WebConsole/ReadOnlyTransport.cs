@@ -33,7 +33,7 @@ public sealed class ReadOnlyTransport(ITransport inner) : ITransport
         or ApiKey.DescribeTransactions
         or ApiKey.ListTransactions or ApiKey.ListPartitionReassignments or ApiKey.GetTelemetrySubscriptions
         or ApiKey.PushTelemetry
-        or ApiKey.DescribeMirrors or ApiKey.DescribeLosses or ApiKey.ReadKey;
+        or ApiKey.DescribeMirrors or ApiKey.DescribeLosses or ApiKey.DescribeReport or ApiKey.ReadKey;
 
     private static ClientException CreateRejection() => new(ErrorCode.PolicyViolation, CommonTexts.ReadOnlyText);
 

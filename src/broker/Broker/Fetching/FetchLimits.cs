@@ -18,12 +18,7 @@ namespace Milena.Broker.Fetching;
 public readonly record struct FetchLimits(
     RequestContext Client, int MinBytes, int MaxBytes, bool ReadCommitted, FetchingFollower? Follower)
 {
-    private const short SnapshotIdVersion = 12;
-
     private readonly bool _anyReplica;
-
-    /// <summary>Whether the response's version has the field <c>SnapshotId</c>.</summary>
-    public bool CarriesSnapshotId => Client.ApiVersion >= SnapshotIdVersion;
 
     /// <summary>True if a follower may serve this fetch. Always false for a follower's own fetch.</summary>
     public bool AnyReplica

@@ -1,7 +1,9 @@
 using Milena.Coordinators.Groups.Offsets;
+using Milena.Metadata.Releases;
 using Milena.Model;
 using Milena.Network;
 using Milena.Protocol;
+using Milena.Protocol.Migrations;
 using Milena.Replication;
 using Milena.Storage;
 
@@ -138,7 +140,25 @@ public sealed class FetchReader(BrokerContext broker)
             TrackOvertaking(limits.Client.Connection, replica!, state.FetchOffset, readError);
         }
 
+        if (Release05Fetch.HasFieldsToTranslate(data, limits.Client.ApiVersion) && RunsRelease05(limits))
+        {
+            Release05Fetch.WriteOldFields(data);
+        }
+
         return readError;
+    }
+
+    /// <summary>A follower's registration is that of the fetching process: see <see cref="CheckFollower"/>.</summary>
+    private bool RunsRelease05(in FetchLimits limits)
+    {
+        if (limits.Follower is not { } follower)
+        {
+            var connection = limits.Client.Connection;
+            return Release05Peers.IsClient(connection.SoftwareName, connection.SoftwareVersion);
+        }
+
+        return !broker.Image.Brokers.TryGetValue(follower.BrokerId, out var registration)
+            || ReleaseFeatures.GetBrokerLevel(registration) < ReleaseLevels.Release06;
     }
 
     private static void TrackOvertaking(ClientConnection connection, Replica replica, long offset, ErrorCode error)

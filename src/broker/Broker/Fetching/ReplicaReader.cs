@@ -332,7 +332,7 @@ internal readonly struct ReplicaReader(
         // Read the purged offset again: the cleaner raises it before it swaps in the segment that was just read.
         AddPurgedOffset(log);
         AddAge(slice);
-        if (!IsConsumer && offset < _highWatermark && limits.CarriesSnapshotId)
+        if (!IsConsumer && offset < _highWatermark)
         {
             AddCompactionEnd(log, offset);
         }
@@ -407,56 +407,40 @@ internal readonly struct ReplicaReader(
 
     /// <summary>
     /// Chooses the error for a corrupt batch. Normally it is KAFKA_STORAGE_ERROR, which clients retry while the log is
-    /// checked or another replica takes over. If this is the only replica, it is CORRUPT_MESSAGE. The end of the
-    /// corrupt range is then sent in <c>SnapshotId</c>, which Kafka's consumers ignore.
+    /// checked or another replica takes over. If this is the only replica, it is CORRUPT_MESSAGE, with the end
+    /// of the corrupt range.
     /// </summary>
     private ErrorCode RejectDamaged(long offset)
     {
-        if (Registration?.Replicas.Length != 1
-            || replica.Log.Damage.FirstOrDefault(range => range.From <= offset && offset < range.To) is not { } damage)
+        var damage = replica.Log.Repair.Damage.FirstOrDefault(range => range.From <= offset && offset < range.To);
+        if (Registration?.Replicas.Length != 1 || damage is null)
         {
             return ErrorCode.KafkaStorageError;
         }
 
-        if (limits.CarriesSnapshotId)
-        {
-            data.SnapshotId = new() { EndOffset = damage.To };
-        }
-
+        data.DamageEndOffset = damage.To;
         return ErrorCode.CorruptMessage;
     }
 
-    /// <summary>
-    /// Sends a follower the offset up to which compaction has removed tombstones. It reuses <c>SnapshotId</c>, a field
-    /// that Kafka uses only for the metadata log.
-    /// </summary>
+    /// <summary>Sends a follower the offset up to which compaction has removed tombstones.</summary>
     private void AddPurgedOffset(Log log)
     {
-        if (IsConsumer || !limits.CarriesSnapshotId)
+        if (!IsConsumer)
         {
-            return;
-        }
-
-        var purgedOffset = log.PurgedOffset;
-        if (purgedOffset > 0)
-        {
-            data.SnapshotId = new() { EndOffset = purgedOffset };
+            data.PurgedOffset = log.Compaction.PurgedOffset;
         }
     }
 
-    /// <summary>
-    /// Sends a follower its <see cref="Log.CopiedCompactionEnd"/> for the records that were just read. It reuses two
-    /// fields that Kafka and earlier versions ignore in such a response.
-    /// </summary>
+    /// <summary>Sends a follower its <see cref="LogCompaction.CopiedEnd"/> for the records just read.</summary>
     private void AddCompactionEnd(Log log, long offset)
     {
         // A cleaner uses only committed records. The other limit moves only with a roll, so followers seldom store it.
-        var cleanableEnd = Math.Max(log.CleanableEndOffset, log.CopiedCompactionEnd.EndOffset);
+        var cleanableEnd = Math.Max(log.Compaction.CleanableEndOffset, log.Compaction.CopiedEnd.EndOffset);
         var end = Math.Min(cleanableEnd, replica.HighWatermark);
         if (offset < end && replica.History.Epochs.EpochOf(end - 1) is { } epoch)
         {
-            data.DivergingEpoch = new() { Epoch = -1, EndOffset = end };
-            data.SnapshotId = new() { Epoch = epoch, EndOffset = data.SnapshotId.EndOffset };
+            data.CompactionEndOffset = end;
+            data.CompactionEndEpoch = epoch;
         }
     }
 

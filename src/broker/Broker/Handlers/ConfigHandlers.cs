@@ -5,6 +5,7 @@ using Milena.Metadata.Releases;
 using Milena.Model;
 using Milena.Network;
 using Milena.Protocol;
+using Milena.Protocol.Migrations;
 using Milena.Security;
 using Milena.Settings;
 
@@ -23,6 +24,8 @@ public sealed class DescribeConfigsHandler(BrokerContext broker) : ApiHandler<De
         new(Operation.Describe, ResourceType.Topic),
     ])
 {
+    private readonly DescribeReportHandler _reports = new(broker);
+
     protected override async ValueTask<IResponseMessage?> HandleAsync(
         RequestContext context, DescribeConfigsRequest request)
     {
@@ -30,7 +33,7 @@ public sealed class DescribeConfigsHandler(BrokerContext broker) : ApiHandler<De
         {
             Results = [.. request.Resources.Select(resource => DescribeResource(context, resource, request))]
         };
-        await ReportConfigs.AddAsync(broker, context, request, response);
+        await Release05Reports.AddSettingsAsync(request, response, report => _reports.RespondAsync(context, report));
         return response;
     }
 
@@ -49,13 +52,7 @@ public sealed class DescribeConfigsHandler(BrokerContext broker) : ApiHandler<De
         var requestsClientSetting = resource.ConfigurationKeys
             is [TopicForks.Setting or LogHistory.IdSetting or Schedules.TargetSetting or Standby.Setting];
         var operation = isTopic && requestsClientSetting ? Operation.Describe : Operation.DescribeConfigs;
-
-        // Like the brokers' addresses, those of the services need no permission. Each service checks its users.
-        var requestsServices = resource.ResourceType == (sbyte)ConfigResourceType.Broker
-            && resource.ConfigurationKeys is [NodeReports.Services];
-        var rejection = requestsServices
-            ? ErrorCode.None
-            : context.Check(operation, ConfigAccess.ResourceOf(resource.ResourceType, resource.ResourceName));
+        var rejection = context.Check(operation, ConfigAccess.ResourceOf(resource.ResourceType, resource.ResourceName));
         if (rejection != ErrorCode.None)
         {
             result.ErrorCode = rejection;

@@ -7,6 +7,7 @@ using Milena.Metadata.Configs;
 using Milena.Model;
 using Milena.Network;
 using Milena.Protocol;
+using Milena.Protocol.Migrations;
 using Milena.Replication;
 using Milena.Security;
 using Milena.Storage;
@@ -20,9 +21,7 @@ internal readonly record struct ProducedBatch(
     /// <summary>True for a batch of <see cref="RestoreRecordsHandler"/>.</summary>
     public bool KeepsOffsets { get; init; }
 
-    /// <summary>
-    /// True for a copy of an indexed log. It is taken whole, even with keys that an older release has misplaced.
-    /// </summary>
+    /// <summary>True for a copy of an indexed log. It is taken whole, even with misplaced keys.</summary>
     public bool SkipsKeyCheck { get; init; }
 
     /// <summary>Whether the batch says that it comes from another log, by a restore or a failback.</summary>
@@ -278,6 +277,7 @@ internal sealed class BatchAppender(
         var command = new ReplicaActor.Append(storedBytes, acks, completion, timeoutMs, Entry: transactionEntry)
         {
             AtOffset = batch.KeepsOffsets ? header.BaseOffset : null,
+            OriginalCrc = Release05Replay.ReadOriginalCrc(data.OriginalCrc, header),
         };
         leader.Actor.Tell(command, ActorRefs.NoSender);
         return Attempt.Done;

@@ -105,6 +105,7 @@ public sealed class RestoreRecordsHandler(BrokerContext broker, IRecordSchemas? 
         {
             Index = request.PartitionIndex,
             Records = new Records(records),
+            OriginalCrc = request.OriginalCrc,
         };
         var append = new PartitionAppend(new());
         var batch = new ProducedBatch(context, produce, request.TopicId, data)

@@ -105,6 +105,7 @@ internal static class BrokerHandlers
             new GetTelemetrySubscriptionsHandler(context, telemetry),
             new PushTelemetryHandler(context, telemetry),
             new UpdateFeaturesHandler(context),
+            new DescribeReportHandler(context),
             new DescribeLossesHandler(context),
             new AcknowledgeLossesHandler(context),
             new DescribeMirrorsHandler(context),

@@ -1,3 +1,5 @@
+using Milena.Protocol;
+
 namespace Milena.Host.Modules;
 
 /// <summary>
@@ -23,9 +25,10 @@ public interface IHealthCheck
     Task<IReadOnlyList<string>> FindWarningsAsync(TimeSpan timeout, CancellationToken cancellation);
 }
 
-/// <summary>Writes the reports that clients read as broker settings.</summary>
+/// <summary>Writes the reports that clients read from the node's broker.</summary>
 public interface INodeReports
 {
-    /// <param name="name">One of <see cref="Model.NodeReports.All"/>.</param>
-    Task<string> WriteAsync(string name);
+    /// <param name="kind">Any but <see cref="ReportKind.Access"/>.</param>
+    /// <returns>JSON in ASCII.</returns>
+    Task<string> WriteAsync(ReportKind kind);
 }

@@ -1,5 +1,6 @@
 using Milena.Client;
 using Milena.Model;
+using Milena.Protocol;
 using Milena.Security;
 using Milena.Security.Rules;
 
@@ -59,7 +60,7 @@ internal sealed class RemoteAuthorizer(IUserGroups? directory) : IAuthorizer
         var rules = await admin.DescribeAclsAsync(new AclFilter(), cancellation);
 
         // An unchanged copy keeps its compiled rules.
-        if (_copy is not { } copy || copy.ReportText != report || !copy.Rules.SetEquals(rules))
+        if (_copy is not { } copy || !copy.ReportJson.SequenceEqual(report) || !copy.Rules.SetEquals(rules))
         {
             _copy = new Copy(report, rules, directory);
         }
@@ -68,33 +69,32 @@ internal sealed class RemoteAuthorizer(IUserGroups? directory) : IAuthorizer
     /// <exception cref="ClientException">
     /// No broker responds; or, with <see cref="ErrorCode.SecurityDisabled"/>, none has a report.
     /// </exception>
-    public static async Task<string> ReadReportAsync(
+    public static async Task<byte[]> ReadReportAsync(
         AdminClient admin, ClusterDescription cluster, CancellationToken cancellation)
     {
+        var request = new DescribeReportRequest { Kind = (sbyte)ReportKind.Access };
         ClientException? failure = null;
         foreach (var broker in cluster.Brokers.OrderBy(broker => broker.Id))
         {
-            var resource = ConfigResource.Broker(broker.Id);
-            var results = await admin.DescribeConfigsAsync([resource], [AccessReport.Name], cancellation: cancellation);
-            var settings = results.Values.GetValueOrDefault(resource);
-            if (NodeReports.Join(AccessReport.Name, piece => settings?.GetValueOrDefault(piece)?.Value) is { } report)
+            var results = await admin.DescribeReportsAsync([broker.Id], request, cancellation);
+            if (results.Values.GetValueOrDefault(broker.Id) is { Report.IsEmpty: false } response)
             {
-                return report;
+                return response.Report.ToArray();
             }
 
-            failure ??= results.Errors.GetValueOrDefault(resource);
+            failure ??= results.Errors.GetValueOrDefault(broker.Id);
         }
 
         throw failure ?? new ClientException(
-            ErrorCode.SecurityDisabled, "It needs brokers of Milena 0.5.0 or later that have ACLs turned on.");
+            ErrorCode.SecurityDisabled, "It needs brokers of Milena that have ACLs turned on.");
     }
 
     private sealed class Copy
     {
-        public Copy(string reportText, IEnumerable<AclRule> rules, IUserGroups? directory)
+        public Copy(byte[] reportJson, IEnumerable<AclRule> rules, IUserGroups? directory)
         {
-            ReportText = reportText;
-            Report = AccessReport.Parse(reportText);
+            ReportJson = reportJson;
+            Report = AccessReport.Parse(reportJson);
             Rules = [.. rules];
             LocalUsers = [.. Report.LocalUsers];
 
@@ -105,7 +105,7 @@ internal sealed class RemoteAuthorizer(IUserGroups? directory) : IAuthorizer
             Authorizer = policy.AuthorizerOf(() => keyedRules);
         }
 
-        public string ReportText { get; }
+        public byte[] ReportJson { get; }
 
         public AccessReport Report { get; }
 

@@ -3,6 +3,7 @@ using Microsoft.Extensions.Logging;
 using Milena.Model;
 using Milena.Platform;
 using Milena.Protocol;
+using Milena.Protocol.Migrations;
 using Milena.Storage;
 
 namespace Milena.Replication;
@@ -168,7 +169,7 @@ internal sealed class ReplicaFetcher
     {
         // A replica outside the ISR must go on fetching, because each fetch makes the leader consider it again.
         var maxWait = _wasLastResponseEmpty && _partitions.AreAllInIsr()
-            ? IdleFetchWait.Choose(_context.Settings, _context.Broker(Leader), _context.Time.GetUtcNow())
+            ? IdleFetchWait.Choose(_context.Settings, _context.Time.GetUtcNow())
             : _context.Settings.MaxWait;
         return untilNext < maxWait ? untilNext : maxWait;
     }
@@ -366,11 +367,10 @@ internal sealed class ReplicaFetcher
             return new ReplicaActor.StartOver(position, data.LogStartOffset, reply);
         }
 
-        // The leader sends its purged offset in the SnapshotId field.
-        var purgedOffset = Math.Max(0, data.SnapshotId.EndOffset);
-        if (replica.Log.MustAdoptPurgedOffset(purgedOffset))
+        Release05Fetch.ReadOldFields(data);
+        if (replica.Log.Compaction.MustAdoptPurgedOffset(data.PurgedOffset))
         {
-            return new ReplicaActor.AdoptPurged(position, purgedOffset, data.LogStartOffset, reply);
+            return new ReplicaActor.AdoptPurged(position, data.PurgedOffset, data.LogStartOffset, reply);
         }
 
         var append = new ReplicaActor.AppendFetched(
@@ -379,9 +379,8 @@ internal sealed class ReplicaFetcher
             Age = TimeSpan.FromSeconds(data.AgeSeconds),
         };
 
-        // The leader sends how far it may have compacted in these two fields, which are otherwise -1 here.
-        var compactionEnd = new EpochEnd(data.SnapshotId.Epoch, data.DivergingEpoch.EndOffset);
-        if (compactionEnd.EndOffset > replica.Log.CopiedCompactionEnd.EndOffset)
+        var compactionEnd = new EpochEnd(data.CompactionEndEpoch, data.CompactionEndOffset);
+        if (compactionEnd.EndOffset > replica.Log.Compaction.CopiedEnd.EndOffset)
         {
             return new ReplicaActor.AppendCompacted(append, compactionEnd);
         }

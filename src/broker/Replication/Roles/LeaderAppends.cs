@@ -296,7 +296,7 @@ internal sealed class LeaderAppends(
         AppendResult result;
         try
         {
-            result = replica.Log.Append(append.Batch.Span, role.Epoch, append.Origin, append.Entry);
+            result = replica.Log.Append(append.Batch.Span, role.Epoch, append.Origin, append.Entry, append.OriginalCrc);
         }
         catch (LogIOException e)
         {

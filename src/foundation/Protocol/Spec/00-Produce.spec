@@ -10,6 +10,7 @@ request
     PartitionData []PartitionProduceData 0+                   # what to append, partition by partition
       Index int32 0+                                          # the partition, from 0
       Records records 0+ null 0+                              # record batches, byte for byte as they lie in the log; null for none
+      OriginalCrc uint32 9+ tag 10000 9+ ignorable            # Milena's own, for a failback: the batch's CRC with its first producer, 0 for none
 
 response
   Responses []TopicProduceResponse 0+                         # the response for each topic

@@ -48,6 +48,10 @@ response
         Epoch int32 12+ = -1                                  # the largest epoch that the leader holds and that is not above the follower's
         EndOffset int64 12+ = -1                              # where the epoch ends, exclusive; -1 for none
       AgeSeconds int32 15+ tag 10000 15+ ignorable            # Milena's own, for followers: how long ago the records reached the partition, at least
+      PurgedOffset int64 15+ tag 10001 15+ ignorable          # Milena's own, for followers: tombstones and markers may be missing below it
+      CompactionEndOffset int64 15+ tag 10002 15+ = -1 ignorable  # Milena's own, for followers: no record from here on has replaced one that these lack
+      CompactionEndEpoch int32 15+ tag 10003 15+ = -1 ignorable  # Milena's own, for followers: the leader epoch of the record before that offset
+      DamageEndOffset int64 12+ tag 10004 12+ = -1 ignorable  # Milena's own, with CORRUPT_MESSAGE: the offset after the unreadable records
       CurrentLeader LeaderIdAndEpoch 12+ tag 1 12+            # who leads now, when the client asked another broker; absent when it did not
         LeaderId int32 12+ = -1                               # the broker that leads, -1 where unknown
         LeaderEpoch int32 12+ = -1                            # the leader epoch, -1 where unknown

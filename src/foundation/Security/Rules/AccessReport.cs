@@ -3,14 +3,12 @@ using System.Text.Json;
 namespace Milena.Security.Rules;
 
 /// <summary>
-/// What a broker's decisions depend on, besides the ACLs. Clients read the report as a broker setting: nodes without a
-/// broker in order to decide alike, and <c>milena acl why</c> in order to explain a decision.
+/// What a broker's decisions depend on, besides the ACLs. Nodes without a broker read the report in order to decide
+/// alike, and <c>milena acl why</c> in order to explain a decision.
 /// </summary>
 /// <remarks>Reports are exchanged between versions, so members may be added but must never be renamed.</remarks>
 public sealed record AccessReport(IReadOnlyList<string> SuperUsers, bool AllowWithoutRule, string? AuditTopic)
 {
-    public const string Name = "milena.report.access";
-
     /// <summary>The broker's <see cref="ProtectedTopics.Configured"/>; null if it protects no topics.</summary>
     public IReadOnlyList<string>? ProtectedNames { get; init; }
 
@@ -23,7 +21,7 @@ public sealed record AccessReport(IReadOnlyList<string> SuperUsers, bool AllowWi
     /// <summary>Whether the broker reads groups from a user directory.</summary>
     public bool HasDirectory { get; init; }
 
-    public static AccessReport Parse(string text) => JsonSerializer.Deserialize<AccessReport>(text)!;
+    public static AccessReport Parse(ReadOnlySpan<byte> json) => JsonSerializer.Deserialize<AccessReport>(json)!;
 
     /// <summary>Returns the broker's policy, without its directory.</summary>
     public AccessPolicy ToPolicy() => new(SuperUsers, AllowWithoutRule, AuditTopic)

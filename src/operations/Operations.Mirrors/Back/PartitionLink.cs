@@ -2,6 +2,7 @@ using System.Runtime.CompilerServices;
 using Milena.Client;
 using Milena.Model;
 using Milena.Protocol;
+using Milena.Protocol.Migrations;
 using Milena.Wire;
 
 namespace Milena.Operations.Mirrors.Back;
@@ -17,6 +18,10 @@ internal readonly record struct StoredBatch(
     public ControlRecordType? Outcome =>
         Header.IsControl && EndTransactionMarker.TryRead(Bytes.Span, out var marker) ? marker.Type : null;
 }
+
+/// <summary>A complete record batch to write.</summary>
+/// <param name="OriginalCrc">See <see cref="FailbackReplay"/>.</param>
+internal readonly record struct OutgoingBatch(byte[] Bytes, uint OriginalCrc = FailbackReplay.NoCrc);
 
 /// <summary>
 /// Reads and writes whole batches at the leader of one partition. It never retries; after a leader change, the caller
@@ -34,8 +39,9 @@ internal sealed class PartitionLink(MilenaClient client, TopicDescription topic,
 
     private static readonly TimeSpan StoredRecordsWait = TimeSpan.FromSeconds(30);
 
-    /// <summary>Cached, because asking an older broker's connection costs an exception.</summary>
-    private bool? _isMilenaAfter040;
+    // Cached, because asking for an API that the broker lacks costs an exception.
+    private bool? _isMilena;
+    private bool? _isRelease05;
 
     public ClusterLink Cluster => client.Cluster;
 
@@ -142,26 +148,33 @@ internal sealed class PartitionLink(MilenaClient client, TopicDescription topic,
     /// refused.
     /// </returns>
     public async Task<List<Task<long>>> ProduceAsync(
-        IEnumerable<byte[]> batches, string? transactionalId, bool hasEpochs, CancellationToken cancellation)
+        IEnumerable<OutgoingBatch> batches, string? transactionalId, bool hasEpochs, CancellationToken cancellation)
     {
         var connection = await Cluster.ConnectAsync(Leader, ConnectionUse.Calls, cancellation, lane);
         var maxVersion = transactionalId is null || hasEpochs ? short.MaxValue : LastProduceWithoutEpochs;
         return [.. batches.Select(SendBatchAsync)];
 
-        Task<long> SendBatchAsync(byte[] batch)
+        Task<long> SendBatchAsync(OutgoingBatch batch)
         {
-            if (!IsMilenaAfter040(connection))
+            RecordBatchHeader.SetLeaderEpoch(batch.Bytes, RecordBatchHeader.None);
+            _isRelease05 ??= Release05Peers.IsBroker(key => Serves(connection, key));
+            if (_isRelease05.Value)
             {
-                // The field holds the original CRC (see FailbackReplay), which other brokers do not expect.
-                RecordBatchHeader.SetLeaderEpoch(batch, RecordBatchHeader.None);
+                Release05Replay.WriteOriginalCrc(batch.Bytes, batch.OriginalCrc);
             }
 
             return IsConditionalOnly ? RestoreBatchAsync(connection, batch, cancellation) : ProduceBatchAsync(batch);
         }
 
-        async Task<long> ProduceBatchAsync(byte[] batch)
+        async Task<long> ProduceBatchAsync(OutgoingBatch batch)
         {
-            RecordBatchHeader.SetBaseOffset(batch, 0);
+            RecordBatchHeader.SetBaseOffset(batch.Bytes, 0);
+            var data = new ProduceRequest.PartitionProduceData
+            {
+                Index = partition,
+                Records = new(batch.Bytes),
+                OriginalCrc = batch.OriginalCrc,
+            };
             var request = new ProduceRequest
             {
                 TransactionalId = transactionalId,
@@ -173,7 +186,7 @@ internal sealed class PartitionLink(MilenaClient client, TopicDescription topic,
                         {
                             Name = topic.Name,
                             TopicId = topic.Id,
-                            PartitionData = [new() { Index = partition, Records = new(batch) }],
+                            PartitionData = [data],
                         },
                     ],
             };
@@ -199,38 +212,38 @@ internal sealed class PartitionLink(MilenaClient client, TopicDescription topic,
         const int MaxOffsetsPerBatch = 1 << 30;
         var connection = await Cluster.ConnectAsync(Leader, ConnectionUse.Calls, cancellation, lane);
 
-        // Other brokers restore only topics with a key index, or none.
-        if (from < end && !IsMilenaAfter040(connection))
+        if (from < end && !IsMilena(connection))
         {
             throw new MirrorRejectedException(
                 $"{Name}: the records from offset {from} to {end - 1} were deleted here before they flowed back. "
-                + "Only a source that runs a release of Milena after 0.4.0 can skip them.");
+                + "Only a source that runs Milena 0.5.0 or later can skip them.");
         }
 
         for (var offset = from; offset < end; offset += MaxOffsetsPerBatch)
         {
             var count = (int)Math.Min(end - offset, MaxOffsetsPerBatch);
-            await RestoreBatchAsync(connection, EmptyBatch.Create(offset, count, RecordBatchHeader.None), cancellation);
+            var batch = new OutgoingBatch(EmptyBatch.Create(offset, count, RecordBatchHeader.None));
+            await RestoreBatchAsync(connection, batch, cancellation);
         }
     }
 
-    private bool IsMilenaAfter040(IBrokerConnection connection)
+    private static bool Serves(IBrokerConnection connection, ApiKey key)
     {
         try
         {
-            _isMilenaAfter040 ??= connection.VersionOf(ApiKey.PauseCommits) >= 0;
+            return connection.VersionOf(key) >= 0;
         }
         catch (NotSupportedException)
         {
             // This is how a connection says that its broker lacks an API.
-            _isMilenaAfter040 = false;
+            return false;
         }
-
-        return _isMilenaAfter040.Value;
     }
 
+    private bool IsMilena(IBrokerConnection connection) => _isMilena ??= Serves(connection, ApiKey.PauseCommits);
+
     private async Task<long> RestoreBatchAsync(
-        IBrokerConnection connection, byte[] batch, CancellationToken cancellation)
+        IBrokerConnection connection, OutgoingBatch batch, CancellationToken cancellation)
     {
         var timeout = Cluster.Options.RequestTimeout;
         var request = new RestoreRecordsRequest
@@ -238,7 +251,8 @@ internal sealed class PartitionLink(MilenaClient client, TopicDescription topic,
             TimeoutMs = (int)timeout.TotalMilliseconds,
             TopicId = topic.Id,
             PartitionIndex = partition,
-            Records = new(batch),
+            Records = new(batch.Bytes),
+            OriginalCrc = batch.OriginalCrc,
         };
         using var response =
             await connection.AskAsync<RestoreRecordsResponse>(ApiKey.RestoreRecords, request, timeout, cancellation);
@@ -250,7 +264,7 @@ internal sealed class PartitionLink(MilenaClient client, TopicDescription topic,
             reason = $"Its topic {cause}, so the mirror's user needs AlterConfigs on it, besides Write.";
         }
 
-        if (error != ErrorCode.None || RecordBatchHeader.TryRead(batch, out var header) != ErrorCode.None)
+        if (error != ErrorCode.None || RecordBatchHeader.TryRead(batch.Bytes, out var header) != ErrorCode.None)
         {
             throw new ClientException(error, $"The source rejects a batch: {error}. {reason}".TrimEnd());
         }
@@ -315,7 +329,7 @@ internal sealed class PartitionLink(MilenaClient client, TopicDescription topic,
 
         // Only other brokers may have compacted away all batches up to the end.
         var connection = await Cluster.ConnectAsync(Leader, ConnectionUse.Calls, cancellation, lane);
-        if (IsTiered || IsMilenaAfter040(connection))
+        if (IsTiered || IsMilena(connection))
         {
             throw new ClientException(ErrorCode.OffsetNotAvailable, $"{Name} has not sent its records at {offset}.");
         }

@@ -181,7 +181,7 @@ internal sealed class PartitionReplay(
 
         // The source accepts any sequence from an unknown producer. If the first pipelined batch failed, the second
         // would take its offset. So send a single batch until the source knows the producer.
-        List<(RecordBatchHeader Header, byte[] Bytes)> batches = [];
+        List<(RecordBatchHeader Header, OutgoingBatch Batch)> batches = [];
         var offset = first.BaseOffset;
         var maxBatches = _lastProducerId == writer.Id ? MaxInFlight : 1;
         foreach (var (header, bytes, _) in own.GetBufferedBatches().Take(maxBatches))
@@ -196,12 +196,11 @@ internal sealed class PartitionReplay(
             var sequence = RecordBatchHeader.AddSequence(writer.Sequence, (int)(offset - first.BaseOffset));
             var replayed = header with
             {
-                LeaderEpoch = FailbackReplay.EncodeOriginalCrc(header),
                 ProducerId = writer.Id,
                 ProducerEpoch = writer.Epoch,
                 BaseSequence = sequence,
             };
-            batches.Add((replayed, bytes.ToArray()));
+            batches.Add((replayed, new OutgoingBatch(bytes.ToArray(), FailbackReplay.GetOriginalCrc(header))));
             offset = header.NextOffset;
         }
 
@@ -209,7 +208,7 @@ internal sealed class PartitionReplay(
         var responses = await source.ProduceAsync(
             batches.Select(RewriteHeader), transactionalId, transactions.HasEpochs, cancellation);
         await ((Task)Task.WhenAll(responses)).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
-        foreach (var ((header, bytes), response) in batches.Zip(responses))
+        foreach (var ((header, batch), response) in batches.Zip(responses))
         {
             var assignedOffset = await response;
             if (assignedOffset != header.BaseOffset)
@@ -220,16 +219,16 @@ internal sealed class PartitionReplay(
             }
 
             tail.Add(header, writer.Slot, first.ProducerId);
-            pace.RecordSentBytes(bytes.Length);
+            pace.RecordSentBytes(batch.Bytes.Length);
         }
 
         _lastProducerId = writer.Id;
     }
 
-    private static byte[] RewriteHeader((RecordBatchHeader Header, byte[] Bytes) batch)
+    private static OutgoingBatch RewriteHeader((RecordBatchHeader Header, OutgoingBatch Batch) replay)
     {
-        batch.Header.Write(batch.Bytes);
-        RecordBatchHeader.SetCrc(batch.Bytes);
-        return batch.Bytes;
+        replay.Header.Write(replay.Batch.Bytes);
+        RecordBatchHeader.SetCrc(replay.Batch.Bytes);
+        return replay.Batch;
     }
 }

@@ -84,7 +84,7 @@ internal sealed class SetAsideTopics(MirrorTopic topic)
                 links[target] = link;
             }
 
-            var runs = RecordRuns.Split(batch).Select(RemoveProducer);
+            var runs = RecordRuns.Split(batch).Select(run => new OutgoingBatch(RemoveProducer(run)));
             await Task.WhenAll(await link.ProduceAsync(runs, transactionalId: null, hasEpochs: false, cancellation));
         }
     }

@@ -5,15 +5,15 @@ using Milena.Host.Child;
 using Milena.Host.Modules;
 using Milena.Metadata.Quorum;
 using Milena.Model;
-using Milena.Operations.Connectors;
 using Milena.Operations.Diagnostics;
 using Milena.Operations.Topics;
+using Milena.Protocol;
 using Milena.Replication;
 using Milena.Scheduler;
 
 namespace Milena.Operations.Modules.Monitoring;
 
-/// <summary>Writes this node's <see cref="NodeReports"/>.</summary>
+/// <summary>Writes this node's reports.</summary>
 /// <param name="work">Reads connector and query states from this node's services.</param>
 internal sealed class NodeReporter(
     Func<CredentialStatus> readCredentials,
@@ -39,30 +39,26 @@ internal sealed class NodeReporter(
     /// <inheritdoc cref="NodeReport.LacksChildProcess"/>
     public required bool LacksChildProcess { get; init; }
 
-    public async Task<string> WriteAsync(string name) => name switch
+    public async Task<string> WriteAsync(ReportKind kind) => kind switch
     {
-        NodeReports.Connectors => await WriteConnectorsAsync(),
-        NodeReports.Queries => await WriteQueriesAsync(),
-        NodeReports.Services => NodeReport.Write(endpoints.List()),
-        NodeReports.Usage => NodeReport.Write(usage.ReadHistory()),
-        NodeReports.Schedules => NodeReport.Write((scheduler?.ReadStatus() ?? []).Select(ToScheduleFacts)),
+        ReportKind.Connectors => await WriteConnectorsAsync(),
+        ReportKind.Queries => await WriteQueriesAsync(),
+        ReportKind.Services => NodeReport.Write(endpoints.List()),
+        ReportKind.Usage => NodeReport.Write(usage.ReadHistory()),
+        ReportKind.Schedules => NodeReport.Write((scheduler?.ReadStatus() ?? []).Select(ToScheduleFacts)),
         _ => NodeReport.Write(CreateNodeReport()),
     };
 
     private async Task<string> WriteConnectorsAsync()
     {
         var connectors = await work.Reader.ConnectorsAsync(CancellationToken.None);
-        var facts = connectors.Select(ConnectorFacts.Of);
-        return NodeReport.Write(
-            facts.Select(connector => connector with { Condition = ToCompatibleCondition(connector.Condition) }));
+        return NodeReport.Write(connectors.Select(ConnectorFacts.Of));
     }
 
     private async Task<string> WriteQueriesAsync()
     {
         var queries = await work.Reader.QueriesAsync(CancellationToken.None);
-        var facts = queries.Select(QueryFacts.Of);
-        return NodeReport.Write(
-            facts.Select(query => query with { Condition = ToCompatibleCondition(query.Condition) }));
+        return NodeReport.Write(queries.Select(QueryFacts.Of));
     }
 
     private static CertificateFacts ToCertificateFacts(CertificateStatus status) =>
@@ -95,7 +91,6 @@ internal sealed class NodeReporter(
             PasswordStep = credentials.PasswordStep,
             FullDirectories = [.. replicas.FindFullDirectories()],
             Damage = [.. replicas.Repairs.Damage.Take(MaxDamageReported).Select(ToDamageFacts)],
-            AcceptsLossByRange = true,
             PartitionsAcceptingAnyLoss =
                 [.. replicas.Repairs.PartitionsAcceptingAnyLoss.Select(partition => partition.ToString())],
             StalledSchedules =
@@ -133,11 +128,4 @@ internal sealed class NodeReporter(
         {
             Stall = status.Stall,
         };
-
-    /// <summary>
-    /// Maps <see cref="Condition.Unknown"/>, which earlier versions cannot parse, to running. Nothing is lost: reports
-    /// are used only for alerts, and whatever made the state unknown raises a separate alert.
-    /// </summary>
-    private static Condition ToCompatibleCondition(Condition condition) =>
-        condition == Condition.Unknown ? Condition.Running : condition;
 }

@@ -1,5 +1,5 @@
 using Milena.Client;
-using Milena.Model;
+using Milena.Protocol;
 using Milena.Security;
 using Milena.Security.Rules;
 
@@ -7,7 +7,7 @@ namespace Milena.Operations.Access;
 
 /// <summary>What one broker says to an <see cref="AccessQuery"/>.</summary>
 /// <param name="Policy">With the user's groups from that broker's directory.</param>
-/// <param name="IsAllowed">The decision of the broker's authorizer; null if it is Kafka, or too old to tell.</param>
+/// <param name="IsAllowed">The decision of the broker's authorizer; null if it is Kafka.</param>
 /// <param name="ScheduleTargets">The target of each schedule topic; null if the broker does not tell.</param>
 internal sealed record BrokerVerdict(
     int Broker, AccessPolicy Policy, bool? IsAllowed, IReadOnlyDictionary<string, string>? ScheduleTargets)
@@ -23,34 +23,41 @@ internal sealed record BrokerVerdict(
             return [];
         }
 
-        var groupsName = GroupsReport.NameFor(client.Principal.Name);
-        var decisionNames = query.NeedsWithDescribe.Select(need => CreateDecisionQuery(need, client).Name).ToList();
-        var described = await admin.DescribeConfigsAsync(
-            [.. policies.Select(policy => ConfigResource.Broker(policy.Broker))],
-            [AccessReport.Name, groupsName, .. decisionNames],
-            cancellation: cancellation).ConfigureAwait(false);
-        described.ThrowIfFailed();
-        return [.. policies.Select(entry => ParseVerdict(entry.Broker, entry.Policy))];
-
-        BrokerVerdict ParseVerdict(int broker, AccessPolicy policyOfSettings)
+        var request = new DescribeReportRequest
         {
-            var settings = described.Values[ConfigResource.Broker(broker)];
-            string? FindReport(string name) =>
-                NodeReports.Join(name, piece => settings.GetValueOrDefault(piece)?.Value);
-
-            var report = FindReport(AccessReport.Name) is { } text ? AccessReport.Parse(text) : null;
-            var policy = report?.ToPolicy() ?? policyOfSettings;
-            if (client.Principal.Type == "User" && FindReport(groupsName) is { } groups)
+            Kind = (sbyte)ReportKind.Access,
+            Client = new()
             {
-                policy = policy with { Directory = GroupsReport.Parse(groups) };
-            }
-
-            var decisions = decisionNames.ConvertAll(FindReport);
-            bool? isAllowed = decisions.Contains(null) ? null : !decisions.Contains(DecisionQuery.Denied);
-            return new BrokerVerdict(broker, policy, isAllowed, report?.ScheduleTargets);
-        }
+                Principal = client.Principal.ToString(),
+                Groups = [.. client.Principal.Groups],
+                Host = client.Host,
+                Actions = [.. query.NeedsWithDescribe.Select(ToAction)],
+            },
+        };
+        var responses = await admin.DescribeReportsAsync(policies.Select(entry => entry.Broker), request, cancellation)
+            .ConfigureAwait(false);
+        responses.ThrowIfFailed();
+        return [.. policies.Select(entry => FromResponse(entry.Broker, entry.Policy, responses[entry.Broker]))];
     }
 
-    private static DecisionQuery CreateDecisionQuery(AclRule need, Requester client) =>
-        new(client, (Operation)need.Operation, new Resource((ResourceType)need.ResourceType, need.ResourceName));
+    private static DescribeReportRequest.RequestedAction ToAction(AclRule need) => new()
+    {
+        Operation = (sbyte)need.Operation,
+        ResourceType = (sbyte)need.ResourceType,
+        ResourceName = need.ResourceName,
+    };
+
+    private static BrokerVerdict FromResponse(
+        int broker, AccessPolicy policyOfSettings, DescribeReportResponse response)
+    {
+        var report = response.Report.IsEmpty ? null : AccessReport.Parse(response.Report.Span);
+        var policy = report?.ToPolicy() ?? policyOfSettings;
+        if (response.Directory is { } entry)
+        {
+            policy = policy with { Directory = new GroupsReport(entry.Groups) { IsOutdated = entry.IsOutdated } };
+        }
+
+        bool? isAllowed = response.Decisions.Count == 0 ? null : !response.Decisions.Contains(false);
+        return new BrokerVerdict(broker, policy, isAllowed, report?.ScheduleTargets);
+    }
 }

@@ -1,12 +1,11 @@
 using System.Globalization;
 using Milena.Client;
 using Milena.Model;
+using Milena.Protocol;
 
 namespace Milena.Operations.Diagnostics;
 
-/// <summary>
-/// Asks one broker about itself: its log directories, and the settings that only Milena's brokers have.
-/// </summary>
+/// <summary>Asks one broker about itself: its log directories, its disk reserve and its reports.</summary>
 internal sealed class BrokerReader(AdminClient admin)
 {
     /// <summary>
@@ -16,11 +15,9 @@ internal sealed class BrokerReader(AdminClient admin)
 
     private static readonly TimeSpan ElectionPause = TimeSpan.FromMilliseconds(500);
 
-    private static readonly string[] MilenaSpecificSettings = [DiskReserve.Setting, NodeReports.Node];
-
     /// <summary>
     /// The sentinel for a denied request. It is compared by reference, to distinguish it from the empty response of an
-    /// Apache Kafka broker, which has none of these settings.
+    /// Apache Kafka broker, which has no disk reserve.
     /// </summary>
     private static readonly Dictionary<string, ConfigEntry> RefusedSettings = [];
 
@@ -76,20 +73,18 @@ internal sealed class BrokerReader(AdminClient admin)
     /// <summary>
     /// Reads the cluster's connectors or queries from the first of these brokers whose service responds.
     /// </summary>
-    /// <param name="name">One of <see cref="NodeReports"/>.</param>
     /// <param name="timeout">For each broker.</param>
     /// <returns>Null if there is no broker to ask.</returns>
     public async Task<Listing<T>?> ListAsync<T>(
-        IEnumerable<BrokerFacts> brokers, string name, TimeSpan timeout, CancellationToken cancellation)
+        IEnumerable<BrokerFacts> brokers, ReportKind kind, TimeSpan timeout, CancellationToken cancellation)
     {
         // Try at most two brokers, so that a service that fails everywhere does not exhaust the health check's time.
         Listing<T>? listing = null;
         foreach (var broker in brokers.Take(2))
         {
-            var settings = await ResponseTimeout.OrNullAsync(
-                deadline => ReadSettingsAsync(broker.Id, [name], deadline), timeout, cancellation)
+            listing = await ResponseTimeout.OrNullAsync(
+                deadline => NodeReport.ReadAsync<Listing<T>>(admin, broker.Id, kind, deadline), timeout, cancellation)
                 .ConfigureAwait(false);
-            listing = settings is null ? null : NodeReport.Read<Listing<T>>(settings, name);
             listing ??= new([], $"broker {broker.Id} does not respond.");
             if (listing.Problem is null)
             {
@@ -120,15 +115,20 @@ internal sealed class BrokerReader(AdminClient admin)
     private async Task<BrokerFacts?> ReadOnceAsync(
         int id, IReadOnlyCollection<TopicPartition>? partitions, CancellationToken cancellation)
     {
-        var sentAt = ClockRange.Elapsed;
         var settings = ReadsSettings
-            ? await ReadSettingsAsync(id, MilenaSpecificSettings, cancellation).ConfigureAwait(false)
+            ? await ReadSettingsAsync(id, cancellation).ConfigureAwait(false)
             : RefusedSettings;
         if (settings is null)
         {
             return null;
         }
 
+        // The report needs the same permission, and each denial is logged.
+        var isRefused = ReferenceEquals(settings, RefusedSettings);
+        var sentAt = ClockRange.Elapsed;
+        var report = isRefused
+            ? null
+            : await NodeReport.ReadAsync<NodeReport>(admin, id, ReportKind.Node, cancellation).ConfigureAwait(false);
         var receivedAt = ClockRange.Elapsed;
         var directories = await admin.DescribeLogDirectoriesAsync([id], partitions, cancellation).ConfigureAwait(false);
         var error = directories.Errors.GetValueOrDefault(id);
@@ -138,7 +138,6 @@ internal sealed class BrokerReader(AdminClient admin)
             return null;
         }
 
-        var report = NodeReport.Read<NodeReport>(settings, NodeReports.Node);
         return new BrokerFacts(id)
         {
             Report = report,
@@ -149,8 +148,7 @@ internal sealed class BrokerReader(AdminClient admin)
                     .Select(directory => CreateDirectoryFacts(directory, reserve)),
             ],
             DirectoriesError = error,
-            AreDisksHidden = ReferenceEquals(settings, RefusedSettings)
-                || error?.Code == ErrorCode.ClusterAuthorizationFailed,
+            AreDisksHidden = isRefused || error?.Code == ErrorCode.ClusterAuthorizationFailed,
         };
     }
 
@@ -158,11 +156,11 @@ internal sealed class BrokerReader(AdminClient admin)
     /// <see cref="RefusedSettings"/> if the broker refuses to tell them; null if it has not responded.
     /// </returns>
     private async Task<IReadOnlyDictionary<string, ConfigEntry>?> ReadSettingsAsync(
-        int broker, string[] names, CancellationToken cancellation)
+        int broker, CancellationToken cancellation)
     {
         var resource = ConfigResource.Broker(broker);
-        var results =
-            await admin.DescribeConfigsAsync([resource], names, cancellation: cancellation).ConfigureAwait(false);
+        var results = await admin.DescribeConfigsAsync([resource], [DiskReserve.Setting], cancellation: cancellation)
+            .ConfigureAwait(false);
         if (IsUnreachable(results.Errors.GetValueOrDefault(resource)))
         {
             return null;

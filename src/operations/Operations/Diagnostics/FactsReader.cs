@@ -210,7 +210,7 @@ public sealed class FactsReader(MilenaClient client, SecurityOptions? security, 
         List<BrokerFacts> brokers, CancellationToken cancellation)
     {
         var hosts = brokers.Where(broker => broker.Report is { HasConnectors: true });
-        var reported = await _brokers.ListAsync<ConnectorFacts>(hosts, NodeReports.Connectors, Timeout, cancellation)
+        var reported = await _brokers.ListAsync<ConnectorFacts>(hosts, ReportKind.Connectors, Timeout, cancellation)
             .ConfigureAwait(false);
         if (work is not null && (reported is null || AlwaysAsksServices))
         {
@@ -225,7 +225,7 @@ public sealed class FactsReader(MilenaClient client, SecurityOptions? security, 
     private async Task<Listing<QueryFacts>> ReadQueriesAsync(List<BrokerFacts> brokers, CancellationToken cancellation)
     {
         var hosts = brokers.Where(broker => broker.Report is { HasQueries: true });
-        var reported = await _brokers.ListAsync<QueryFacts>(hosts, NodeReports.Queries, Timeout, cancellation)
+        var reported = await _brokers.ListAsync<QueryFacts>(hosts, ReportKind.Queries, Timeout, cancellation)
             .ConfigureAwait(false);
         if (work is not null && (reported is null || AlwaysAsksServices))
         {

@@ -4,6 +4,7 @@ using Milena.Client;
 using Milena.Model;
 using Milena.Operations.Topics;
 using Milena.Operations.Usage;
+using Milena.Protocol;
 
 namespace Milena.Operations.Diagnostics;
 
@@ -52,7 +53,7 @@ public sealed record LagLimits(long? Records, TimeSpan? Age)
     public static LagLimits Default { get; } = new(null, TimeSpan.FromMinutes(15));
 }
 
-/// <summary>A node's report of its local state. See <see cref="NodeReports"/> for how clients read it.</summary>
+/// <summary>A node's report of its local state.</summary>
 /// <remarks>Reports are exchanged between versions, so members may be added but must never be renamed.</remarks>
 public sealed record NodeReport
 {
@@ -60,7 +61,7 @@ public sealed record NodeReport
 
     public IReadOnlyList<CertificateFacts> Certificates { get; init; } = [];
 
-    /// <summary>Null unless nodes prove themselves by certificate, or if the node is too old to say.</summary>
+    /// <summary>Null unless nodes prove themselves by certificate.</summary>
     public NodeTrustFacts? Trust { get; init; }
 
     /// <summary>The step of <c>milena secure change-password</c> that the node has taken; null for none.</summary>
@@ -71,10 +72,7 @@ public sealed record NodeReport
 
     public IReadOnlyList<DamageFacts> Damage { get; init; } = [];
 
-    /// <summary>Whether <c>milena.repair.accept-loss</c> takes offsets; false if the node is too old.</summary>
-    public bool AcceptsLossByRange { get; init; }
-
-    /// <summary>The partitions that this setting names without offsets, in the form <c>topic-0</c>.</summary>
+    /// <summary>The partitions that <c>milena.repair.accept-loss</c> names without offsets.</summary>
     public IReadOnlyList<string> PartitionsAcceptingAnyLoss { get; init; } = [];
 
     /// <summary>One example for each affected share group.</summary>
@@ -100,40 +98,40 @@ public sealed record NodeReport
     /// </summary>
     public IReadOnlyList<ScheduleFacts> StalledSchedules { get; init; } = [];
 
-    /// <summary>
-    /// The leader of the metadata quorum; -1 if the node has no contact with one; null if the node is too old to say.
-    /// </summary>
+    /// <summary>The leader of the metadata quorum; -1 if the node has no contact with one.</summary>
     public int? QuorumLeader { get; init; }
 
-    /// <summary>Null if the node is too old to report it.</summary>
     public MembershipFacts? Membership { get; init; }
 
-    /// <summary>Whether the node serves <see cref="NodeReports.Connectors"/>.</summary>
+    /// <summary>Whether the node serves <see cref="ReportKind.Connectors"/>.</summary>
     public bool HasConnectors { get; init; }
 
-    /// <summary>Whether the node serves <see cref="NodeReports.Queries"/>.</summary>
+    /// <summary>Whether the node serves <see cref="ReportKind.Queries"/>.</summary>
     public bool HasQueries { get; init; }
 
     public LagLimits Limits { get; init; } = LagLimits.Default;
 
-    /// <summary>The process's version, uptime and resource usage; null if the node is too old to report them.</summary>
+    /// <summary>The process's version, uptime and resource usage.</summary>
     public ProcessFacts? Process { get; init; }
 
-    /// <summary>Null if the node is too old to report them.</summary>
     public Security.SecurityGaps? SecurityGaps { get; init; }
 
-    /// <summary>The node's wall clock when it wrote the report; null if the node is too old to report it.</summary>
+    /// <summary>The node's wall clock when it wrote the report.</summary>
     public DateTimeOffset? Clock { get; init; }
 
     /// <summary>Serializes a report of any kind to JSON.</summary>
     public static string Write<T>(T report) => JsonSerializer.Serialize(report, Json);
 
-    /// <param name="name">One of <see cref="NodeReports"/>.</param>
-    /// <returns>Null if the broker's settings do not have that report.</returns>
-    internal static T? Read<T>(IReadOnlyDictionary<string, ConfigEntry> settings, string name)
+    /// <summary>Requests a report of any kind from a broker.</summary>
+    /// <returns>Null if the broker has no such report, refuses it, or does not respond.</returns>
+    internal static async Task<T?> ReadAsync<T>(
+        AdminClient admin, int broker, ReportKind kind, CancellationToken cancellation)
         where T : class
     {
-        var text = NodeReports.Join(name, piece => settings.GetValueOrDefault(piece)?.Value);
-        return text is null ? null : JsonSerializer.Deserialize<T>(text, Json);
+        var request = new DescribeReportRequest { Kind = (sbyte)kind };
+        var results = await admin.DescribeReportsAsync([broker], request, cancellation).ConfigureAwait(false);
+        return results.Values.GetValueOrDefault(broker) is { Report.IsEmpty: false } response
+            ? JsonSerializer.Deserialize<T>(response.Report.Span, Json)
+            : null;
     }
 }

@@ -1,6 +1,6 @@
 using Milena.Client;
-using Milena.Model;
 using Milena.Operations.Diagnostics;
+using Milena.Protocol;
 
 namespace Milena.Operations.Services;
 
@@ -44,15 +44,7 @@ public sealed record ServiceEndpoint(string Key, string Scheme, string? Host, in
         return url.IsLoopback && !urlAtBroker.IsLoopback ? null : url;
     }
 
-    /// <returns>Null for Apache Kafka, for a broker before 0.5.0, and for one that does not respond.</returns>
-    private static async Task<List<ServiceEndpoint>?> ReadAsync(
-        AdminClient admin, int broker, CancellationToken cancellation)
-    {
-        var resource = ConfigResource.Broker(broker);
-        var results = await admin.DescribeConfigsAsync([resource], [NodeReports.Services], cancellation: cancellation)
-            .ConfigureAwait(false);
-        return results.Values.TryGetValue(resource, out var settings)
-            ? NodeReport.Read<List<ServiceEndpoint>>(settings, NodeReports.Services)
-            : null;
-    }
+    private static Task<List<ServiceEndpoint>?> ReadAsync(
+        AdminClient admin, int broker, CancellationToken cancellation) =>
+        NodeReport.ReadAsync<List<ServiceEndpoint>>(admin, broker, ReportKind.Services, cancellation);
 }

@@ -1,10 +1,11 @@
 using Milena.Client;
 using Milena.Model;
 using Milena.Operations.Diagnostics;
+using Milena.Protocol;
 
 namespace Milena.Operations.Topics;
 
-/// <summary>A schedule partition's status, as reported by its leader in <see cref="NodeReports.Schedules"/>.</summary>
+/// <summary>A schedule partition's status, as reported by its leader in <see cref="ReportKind.Schedules"/>.</summary>
 /// <param name="Lateness">How long the earliest pending record has been due.</param>
 /// <param name="Problem">Why records are not delivered; null if no reason is known.</param>
 public sealed record ScheduleFacts(
@@ -30,8 +31,11 @@ public sealed record TopicSchedules(string Target, IReadOnlyList<ScheduleFacts> 
     public static async Task<TopicSchedules?> ReadAsync(
         AdminClient admin, TopicDetails topic, CancellationToken cancellation = default)
     {
-        var settings = await ReadSettingAsync(
-            admin, ConfigResource.Topic(topic.Name), Schedules.TargetSetting, cancellation).ConfigureAwait(false);
+        var resource = ConfigResource.Topic(topic.Name);
+        var results = await admin
+            .DescribeConfigsAsync([resource], [Schedules.TargetSetting], cancellation: cancellation)
+            .ConfigureAwait(false);
+        var settings = results.Values.GetValueOrDefault(resource);
         if (settings?.GetValueOrDefault(Schedules.TargetSetting)?.Value is not { Length: > 0 } target)
         {
             return null;
@@ -39,21 +43,12 @@ public sealed record TopicSchedules(string Target, IReadOnlyList<ScheduleFacts> 
 
         var leaders = topic.Partitions.Select(partition => partition.State.Leader).OfType<int>().Distinct();
         var requests = leaders.Select(leader => ResponseTimeout.OrNullAsync(
-            deadline => ReadSettingAsync(admin, ConfigResource.Broker(leader), NodeReports.Schedules, deadline),
+            deadline => NodeReport.ReadAsync<ScheduleFacts[]>(admin, leader, ReportKind.Schedules, deadline),
             Timeout,
             cancellation));
         var reports = await Task.WhenAll(requests).ConfigureAwait(false);
-        var partitions = reports.OfType<IReadOnlyDictionary<string, ConfigEntry>>()
-            .SelectMany(report => NodeReport.Read<ScheduleFacts[]>(report, NodeReports.Schedules) ?? []);
+        var partitions = reports.SelectMany(report => report ?? []);
         return new TopicSchedules(
             target, [.. partitions.Where(facts => facts.Topic == topic.Name).DistinctBy(facts => facts.Partition)]);
-    }
-
-    private static async Task<IReadOnlyDictionary<string, ConfigEntry>?> ReadSettingAsync(
-        AdminClient admin, ConfigResource resource, string name, CancellationToken cancellation)
-    {
-        var results =
-            await admin.DescribeConfigsAsync([resource], [name], cancellation: cancellation).ConfigureAwait(false);
-        return results.Values.GetValueOrDefault(resource);
     }
 }

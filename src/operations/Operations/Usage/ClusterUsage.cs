@@ -1,6 +1,6 @@
 using Milena.Client;
-using Milena.Model;
 using Milena.Operations.Diagnostics;
+using Milena.Protocol;
 
 namespace Milena.Operations.Usage;
 
@@ -30,13 +30,15 @@ public sealed record ClusterUsage(DateTimeOffset At, IReadOnlyDictionary<int, Us
 
         async Task<(int Id, UsageHistory? History)> ReadBrokerAsync(BrokerFacts broker)
         {
-            if (broker.Report?.Process is null)
+            if (broker.Report is null)
             {
                 return (broker.Id, null);
             }
 
             var history = await ResponseTimeout.OrNullAsync(
-                deadline => ReadHistoryAsync(admin, broker.Id, deadline), Timeout, cancellation).ConfigureAwait(false);
+                deadline => NodeReport.ReadAsync<UsageHistory>(admin, broker.Id, ReportKind.Usage, deadline),
+                Timeout,
+                cancellation).ConfigureAwait(false);
             return (broker.Id, history);
         }
     }
@@ -65,15 +67,4 @@ public sealed record ClusterUsage(DateTimeOffset At, IReadOnlyDictionary<int, Us
     public IEnumerable<int> StartedWithin(TimeSpan range) =>
         Brokers.Where(broker => broker.Value?.Uptime < range - (range / MaxSteps) - UsageHistory.Interval)
             .Select(broker => broker.Key);
-
-    private static async Task<UsageHistory?> ReadHistoryAsync(
-        AdminClient admin, int broker, CancellationToken cancellation)
-    {
-        var resource = ConfigResource.Broker(broker);
-        var results = await admin.DescribeConfigsAsync([resource], [NodeReports.Usage], cancellation: cancellation)
-            .ConfigureAwait(false);
-        return results.Values.TryGetValue(resource, out var settings)
-            ? NodeReport.Read<UsageHistory>(settings, NodeReports.Usage)
-            : null;
-    }
 }

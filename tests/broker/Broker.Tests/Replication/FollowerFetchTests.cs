@@ -60,6 +60,29 @@ public sealed class FollowerFetchTests
     }
 
     [Fact]
+    public async Task A_follower_gets_the_purged_offset_also_in_the_old_place_until_it_is_upgraded()
+    {
+        await using var cluster = await TestCluster.WithUncommittedAsync();
+        var node = cluster.Nodes[1];
+        node.Find(Orders)!.Log.Compaction.Purged.Raise(1);
+        Assert.Equal((1, 1), await FetchPurgedOffsetsAsync());
+
+        cluster.Controller.FinishUpgrade();
+        await node.Metadata.WhenAppliedAsync(cluster.Controller.Image.Offset).InTime();
+
+        Assert.Equal((1, -1), await FetchPurgedOffsetsAsync());
+
+        async Task<(long InOwnField, long InSnapshotId)> FetchPurgedOffsetsAsync()
+        {
+            var epoch = node.Metadata.Current.Brokers[2].Epoch;
+            using var response =
+                await FetchPartitionAsync(node, 2, epoch, fetchOffset: 2, leaderEpoch: 1, lastEpoch: 1);
+            var data = response.Responses[0].Partitions[0];
+            return (data.PurgedOffset, data.SnapshotId.EndOffset);
+        }
+    }
+
+    [Fact]
     public async Task Follower_fetches_at_the_log_end_advance_the_high_watermark()
     {
         await using var cluster = await TestCluster.WithUncommittedAsync();

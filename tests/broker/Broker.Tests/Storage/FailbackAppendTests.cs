@@ -65,20 +65,18 @@ public sealed class FailbackAppendTests
         var other = Build(0);
         other[^2] ^= 1;
         RecordBatchHeader.SetProducer(other, ReplayProducer, producerEpoch: 0, baseSequence: 0);
-        RecordBatchHeader.SetLeaderEpoch(other, (int)header.Crc);
-        Append(other);
+        _fixture.Log.Append(other, 0, originalCrc: header.Crc);
 
         Assert.Equal(1, Append(Build(0)));
         Assert.Equal(2, _fixture.Log.LogEndOffset);
     }
 
     [Fact]
-    public void The_leader_epoch_of_an_ordinary_producer_is_no_crc()
+    public void The_original_crc_of_an_ordinary_producer_is_ignored()
     {
         RecordBatchHeader.TryRead(Build(0), out var header);
         var other = Batches.Idempotent(Producer + 1, epoch: 0, sequence: 0);
-        RecordBatchHeader.SetLeaderEpoch(other, (int)header.Crc);
-        _fixture.Log.Append(other, 0);
+        _fixture.Log.Append(other, 0, originalCrc: header.Crc);
 
         Assert.Equal(1, Append(Build(0)));
     }
@@ -101,8 +99,9 @@ public sealed class FailbackAppendTests
         {
             RecordBatchHeader.TryRead(batch, out var original);
             RecordBatchHeader.SetProducer(batch, ReplayProducer, producerEpoch: 0, sequence);
-            RecordBatchHeader.SetLeaderEpoch(batch, (int)original.Crc);
-            Append(batch);
+            using var run = _fixture.Log.BeginRun(0);
+            Assert.False(run.TryAdd(batch, out _));
+            _fixture.Log.Append(batch, 0, originalCrc: original.Crc);
         }
     }
 

@@ -76,7 +76,7 @@ public sealed class CompactionTests : IDiskErrorSink
                 _ => new LogSettings { CleanupPolicy = CleanupPolicies.Compact, MinCleanableDirtyRatio = 0 },
                 threads: 1);
             var log = directory.Logs[new TopicPartition(Topic, 0)];
-            Assert.InRange(log.CleanedOffset, 1, log.LogEndOffset);
+            Assert.InRange(log.Compaction.CleanedOffset, 1, log.LogEndOffset);
             log.Roll();
             var from = log.LogEndOffset;
             using (var builder = new RecordBatchBuilder())

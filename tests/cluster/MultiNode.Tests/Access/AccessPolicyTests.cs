@@ -64,17 +64,6 @@ public sealed class AccessPolicyTests
         Assert.Equal(holds, !Lenient.Explain([AllTopics, deny], client, Operation.Read, topic).IsAllowed);
     }
 
-    [Fact]
-    public void A_decision_query_survives_as_the_name_of_a_setting()
-    {
-        var client = new Requester(Principal.User("CN=a/b").In(["/eu/sales"]), "");
-        var query = new DecisionQuery(client, Operation.Read, Resource.Group("a/b c"));
-
-        Assert.Equal(query, DecisionQuery.FromName(query.Name));
-        Assert.Null(DecisionQuery.FromName("milena.report.decision.Read/99/a/User:alice"));
-        Assert.Null(DecisionQuery.FromName("milena.report.decision.Read"));
-    }
-
     private static bool IsAllowed(AccessPolicy policy, Operation operation, string topic, params AccessRule[] rules) =>
         policy.Explain(rules, Alice, operation, Resource.Topic(topic)).IsAllowed;
 }

@@ -67,6 +67,7 @@ public sealed partial class AuthorizationTests
         DescribeQuorum                Describe Cluster kafka-cluster                                      ClusterAuthorizationFailed
         UpdateFeatures                Alter Cluster kafka-cluster                                         ClusterAuthorizationFailed
         DescribeCluster               Describe Cluster kafka-cluster                                      hidden
+        DescribeReport                DescribeConfigs Cluster kafka-cluster, Describe Cluster kafka-cluster  ClusterAuthorizationFailed
         DescribeLosses                Describe Cluster kafka-cluster                                      ClusterAuthorizationFailed
         AcknowledgeLosses             Alter Cluster kafka-cluster                                         ClusterAuthorizationFailed
         DescribeMirrors               Describe Cluster kafka-cluster                                      ClusterAuthorizationFailed

@@ -70,6 +70,7 @@ public sealed partial class AuthorizationTests : IDisposable
         OffsetDelete: Delete Group, Read Topic
         DescribeQuorum: Describe Cluster
         UpdateFeatures: Alter Cluster
+        DescribeReport: DescribeConfigs Cluster, Describe Cluster
         DescribeLosses: Describe Cluster
         AcknowledgeLosses: Alter Cluster
         DescribeMirrors: Describe Cluster
@@ -219,6 +220,7 @@ public sealed partial class AuthorizationTests : IDisposable
         (ApiKey.OffsetDelete, 0, new OffsetDeleteRequest { GroupId = Group }),
         (ApiKey.DescribeQuorum, 2, new DescribeQuorumRequest()),
         (ApiKey.UpdateFeatures, 2, new UpdateFeaturesRequest()),
+        (ApiKey.DescribeReport, 0, new DescribeReportRequest()),
         (ApiKey.DescribeLosses, 0, new DescribeLossesRequest()),
         (ApiKey.AcknowledgeLosses, 0, new AcknowledgeLossesRequest()),
         (ApiKey.DescribeMirrors, 0, new DescribeMirrorsRequest()),
@@ -517,6 +519,31 @@ public sealed partial class AuthorizationTests : IDisposable
             4,
             new DescribeConfigsRequest { Resources = [new() { ResourceType = (sbyte)type, ResourceName = name }] });
         Assert.Equal((expected, 0), (response.Results.Single().ErrorCode, response.Results.Single().Configs.Count));
+    }
+
+    [Theory]
+    [InlineData(ReportKind.Services, false, ErrorCode.None)]
+    [InlineData(ReportKind.Services, true, ErrorCode.ClusterAuthorizationFailed)]
+    [InlineData(ReportKind.Access, false, ErrorCode.ClusterAuthorizationFailed)]
+    public async Task Only_the_addresses_of_services_are_reported_without_Describe_on_the_cluster(
+        ReportKind kind, bool namesClient, ErrorCode expected)
+    {
+        _rules.Allows = (operation, _) => operation == Operation.DescribeConfigs && kind != ReportKind.Services;
+        var request = new DescribeReportRequest { Kind = (sbyte)kind, Client = namesClient ? new() : null };
+        var response = await RequestAsync<DescribeReportResponse>(ApiKey.DescribeReport, 0, request);
+        Assert.Equal(expected, response.ErrorCode);
+    }
+
+    [Fact]
+    public async Task A_report_of_an_unknown_kind_or_on_an_unknown_operation_is_an_invalid_request()
+    {
+        _rules.Allows = (_, _) => true;
+        DescribeReportRequest[] requests = [new() { Kind = 99 }, new() { Client = new() { Actions = [new()] } }];
+        foreach (var request in requests)
+        {
+            var response = await RequestAsync<DescribeReportResponse>(ApiKey.DescribeReport, 0, request);
+            Assert.Equal(ErrorCode.InvalidRequest, response.ErrorCode);
+        }
     }
 
     [Theory]

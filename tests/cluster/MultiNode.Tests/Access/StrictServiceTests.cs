@@ -6,6 +6,7 @@ using Milena.Connect.Modules;
 using Milena.Host;
 using Milena.Model;
 using Milena.Node;
+using Milena.Operations.Diagnostics;
 using Milena.Sql.Modules;
 using Milena.Support;
 using Milena.Support.Nodes;
@@ -106,9 +107,8 @@ public sealed class StrictServiceTests(StrictServiceTests.Node node) : IClassFix
         ];
         Assert.All(responses, text => Assert.Equal(isShown, text.Contains(Quote, StringComparison.Ordinal)));
 
-        var reports = await node.Client.Admin.DescribeConfigsAsync(
-            [ConfigResource.Broker(1)], [NodeReports.Connectors]);
-        var report = string.Concat(reports[ConfigResource.Broker(1)].Values.Select(entry => entry.Value));
+        var facts = await new FactsReader(node.Client, security: null).ReadAsync(machine: null, Wait.Token());
+        var report = NodeReport.Write(facts.Connectors);
         Assert.Contains("The text is hidden", report, StringComparison.Ordinal);
         Assert.DoesNotContain(Quote, report, StringComparison.Ordinal);
     }

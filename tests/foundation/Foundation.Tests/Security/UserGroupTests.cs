@@ -118,7 +118,6 @@ public sealed class UserGroupTests
         {
             IsOutdated = ofDirectory is ['?', ..],
         };
-        return new AccessPolicy(superUsers, false, null) { Directory = GroupsReport.Parse(directory.ToString()) }
-            .AuthorizerOf(() => all);
+        return new AccessPolicy(superUsers, false, null) { Directory = directory }.AuthorizerOf(() => all);
     }
 }

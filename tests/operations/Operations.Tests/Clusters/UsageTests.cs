@@ -2,6 +2,7 @@ using Milena.Client;
 using Milena.Operations.Diagnostics;
 using Milena.Operations.Modules.Monitoring;
 using Milena.Operations.Usage;
+using Milena.Protocol;
 using Milena.Support;
 using Milena.Support.Nodes;
 
@@ -55,6 +56,14 @@ public sealed class UsageTests
         Assert.Contains(
             usage.Steps(usage.Length),
             step => step is { RecordsInPerSecond: > 0, BytesInPerSecond: > 0, MemoryBytes: > 0 });
+
+        await using var overAkka = MilenaClient.Connect($"akka.tcp://milena@127.0.0.1:{cluster.ClusterPortOf(1)}");
+        Assert.NotNull(await NodeReport.ReadAsync<UsageHistory>(overAkka.Admin, 1, ReportKind.Usage, Wait.Token()));
+
+        // The client takes these brokers for release 0.5.0, and asks as a node of that release does.
+        await using var asSettings = MilenaClient.Connect(
+            new WatchedTransport { HiddenApis = [ApiKey.DescribeReport] }, cluster.BootstrapServers);
+        Assert.NotNull(await NodeReport.ReadAsync<UsageHistory>(asSettings.Admin, 1, ReportKind.Usage, Wait.Token()));
     }
 
     /// <summary>

@@ -1,6 +1,7 @@
 using Microsoft.Extensions.Logging;
 using Milena.Model;
 using Milena.Protocol;
+using Milena.Protocol.Migrations;
 
 namespace Milena.Client;
 
@@ -435,12 +436,13 @@ internal sealed partial class PartitionFetch(
     /// <returns>Whether newer metadata may help.</returns>
     private bool ApplyPartitionState(PartitionPosition position, FetchResponse.PartitionData partition)
     {
-        // A Milena broker reports the end of a corrupt range in SnapshotId, so that the application can seek past it.
-        if (partition.ErrorCode == ErrorCode.CorruptMessage && partition.SnapshotId.EndOffset > position.FetchOffset)
+        // A Milena broker reports the end of a corrupt range, so that the application can seek past it.
+        Release05Fetch.ReadOldFields(partition);
+        if (partition.DamageEndOffset > position.FetchOffset)
         {
             fetcher.FailAfterRecords(position, new UnreadableRecordException(
-                ErrorCode.CorruptMessage, position.Partition, position.FetchOffset, partition.SnapshotId.EndOffset,
-                $"the records up to offset {partition.SnapshotId.EndOffset - 1} are damaged on the broker's disk."));
+                ErrorCode.CorruptMessage, position.Partition, position.FetchOffset, partition.DamageEndOffset,
+                $"the records up to offset {partition.DamageEndOffset - 1} are damaged on the broker's disk."));
             return false;
         }
 

@@ -2,11 +2,12 @@ api 1042 RestoreRecords 0-0 flexible 0+
 
 request
   TimeoutMs int32 0+                                          # how long the request may wait for the other replicas
-  TopicId uuid 0+                                             # the topic; release 0.4.0 takes only one with a key index
+  TopicId uuid 0+                                             # the topic
   PartitionIndex int32 0+                                     # the partition, from 0
   LogStartOffset int64 0+                                     # the log start offset is first raised to it; at most the high watermark
   Records records 0+ null 0+                                  # null, or one batch whose base offset is the log end offset; it may have gaps
   ChecksKeys bool 0+ tag 0 0+                                 # whether a key index checks the keys as it checks produced ones
+  OriginalCrc uint32 0+ tag 1 0+                              # as in Produce
 
 response
   ThrottleTimeMs int32 0+                                     # how long the client has to wait because of a quota

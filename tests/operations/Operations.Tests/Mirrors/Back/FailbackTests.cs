@@ -86,7 +86,7 @@ public sealed class FailbackTests(TwoClusters clusters) : IAsyncLifetime
         static async Task<long> ProduceAsync(MilenaClient client, int sequence)
         {
             var link = new PartitionLink(client, await client.Admin.DescribeTopicAsync(Name), partition: 0, lane: -1);
-            var batch = Batches.Idempotent(1_000_000, epoch: 0, sequence);
+            var batch = new OutgoingBatch(Batches.Idempotent(1_000_000, epoch: 0, sequence));
             var responses = await link.ProduceAsync([batch], transactionalId: null, hasEpochs: false, Wait.Token());
             return await responses[0];
         }

@@ -151,7 +151,7 @@ internal sealed class Replays(MilenaClient own, string sourceServers)
 
         var link = await Backlogs.LinkAsync(own, topic);
         var batchOffset =
-            await (await link.ProduceAsync([builder.Build()], null, hasEpochs, CancellationToken.None))[0];
+            await (await link.ProduceAsync([new(builder.Build())], null, hasEpochs, CancellationToken.None))[0];
 
         // A timestamp beyond segment.ms rolls the segment, so that it can be compacted.
         await own.Producer.SendAsync(topic, "end"u8.ToArray(), [1], timestamp: DateTimeOffset.UtcNow.AddMinutes(10));

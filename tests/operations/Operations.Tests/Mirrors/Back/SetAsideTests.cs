@@ -253,7 +253,7 @@ public sealed class SetAsideTests(TwoClusters clusters) : IAsyncLifetime
         using var builder = new RecordBatchBuilder { ProducerId = writer.Id, ProducerEpoch = 0, BaseSequence = 0 };
         builder.Add(DateTimeOffset.UtcNow.ToUnixTimeMilliseconds(), "theirs"u8.ToArray(), [1]);
         var link = await Backlogs.LinkAsync(Source, _name);
-        await (await link.ProduceAsync([builder.Build()], null, hasEpochs: true, CancellationToken.None))[0];
+        await (await link.ProduceAsync([new(builder.Build())], null, hasEpochs: true, CancellationToken.None))[0];
 
         var error = await Assert.ThrowsAsync<MirrorRejectedException>(FinishFailbackAsync);
 
