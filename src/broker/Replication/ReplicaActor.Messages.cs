@@ -76,6 +76,9 @@ public sealed partial class ReplicaActor
         /// </summary>
         public long? AtOffset { get; init; }
 
+        /// <summary>As for <see cref="Log.Append"/>.</summary>
+        public uint OriginalCrc { get; init; }
+
         /// <summary>Null for a plain append.</summary>
         internal KeyCondition? Condition { get; init; }
 
@@ -182,13 +185,13 @@ public sealed partial class ReplicaActor
         FetchPosition At, long LeaderLogStartOffset, TaskCompletionSource<FollowResult> Reply)
         : INoSerializationVerificationNeeded;
 
-    /// <summary>Raise <see cref="Log.CopiedCompactionEnd"/>, and then append.</summary>
+    /// <summary>Raise <see cref="LogCompaction.CopiedEnd"/>, and then append.</summary>
     internal sealed record AppendCompacted(AppendFetched Fetched, EpochEnd CompactionEnd)
         : INoSerializationVerificationNeeded;
 
     /// <summary>
-    /// Adopt the leader's <see cref="Log.PurgedOffset"/>, which differs from the one under which this log has copied so
-    /// far.
+    /// Adopt the leader's <see cref="LogCompaction.PurgedOffset"/>, which differs from the one under which
+    /// this log has copied so far.
     /// </summary>
     internal sealed record AdoptPurged(
         FetchPosition At, long PurgedOffset, long LeaderLogStartOffset, TaskCompletionSource<FollowResult> Reply)

@@ -166,7 +166,7 @@ internal sealed class DirectoryCheckpoints(LogEnvironment environment, string di
                 WriteHighWatermarks();
             }
 
-            if (_cleanedOffsets.GetOffset(log.TopicPartition) > log.CleanedOffset)
+            if (_cleanedOffsets.GetOffset(log.TopicPartition) > log.Compaction.CleanedOffset)
             {
                 WriteCleanedOffsets();
             }
@@ -226,8 +226,8 @@ internal sealed class DirectoryCheckpoints(LogEnvironment environment, string di
     private void WriteCleanedOffsets()
     {
         var entries = logs()
-            .Where(log => log.CleanedOffset > log.LogStartOffset)
-            .Select(log => KeyValuePair.Create(log.TopicPartition, log.CleanedOffset));
+            .Where(log => log.Compaction.CleanedOffset > log.LogStartOffset)
+            .Select(log => KeyValuePair.Create(log.TopicPartition, log.Compaction.CleanedOffset));
         Write(_cleanedOffsets, entries);
     }
 

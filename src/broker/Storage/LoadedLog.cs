@@ -12,10 +12,10 @@ internal sealed record LoadedLog(
     /// <inheritdoc cref="LogSummary.GapsBelow"/>
     public long GapsBelow { get; init; }
 
-    /// <inheritdoc cref="Log.MayBeIncomplete"/>
+    /// <inheritdoc cref="LogCompleteness.MayBeIncomplete"/>
     public bool MayBeIncomplete { get; init; }
 
-    /// <inheritdoc cref="Log.HasRebuiltEpochs"/>
+    /// <inheritdoc cref="LogRepair.HasRebuiltEpochs"/>
     public bool HasRebuiltEpochs { get; init; }
 
     /// <summary>
@@ -24,7 +24,7 @@ internal sealed record LoadedLog(
     /// </summary>
     public bool HasStaleSummary { get; init; }
 
-    /// <summary><see cref="Log.ExpectedEndOffset"/> if the log ends below it; else 0.</summary>
+    /// <summary><see cref="LogCompleteness.ExpectedEndOffset"/> if the log ends below it; else 0.</summary>
     public long ExpectedEndOffset { get; init; }
 
     /// <summary>The offset below which the checkpoint or the summary shows that records were committed.</summary>

@@ -47,7 +47,7 @@ public sealed partial class Log
             // the recovery point, and the next startup then trusts the summary.
             if (loaded.GapsBelow > 0 || loaded.ExpectedEndOffset > 0 || loaded.HasStaleSummary)
             {
-                log._completeness.WriteSummary();
+                log.Completeness.WriteSummary();
             }
 
             return log;
@@ -77,7 +77,7 @@ public sealed partial class Log
         Dispose();
         _folder.Disk.OpenFiles.CloseAllIn(Folder);
         var recovery = new LogRecovery(
-            CleanShutdown: false, RecoveryPoint, LogStartOffset, HighWatermark, Compaction.CleanedOffset)
+            CleanShutdown: false, RecoveryPoint, LogStartOffset, HighWatermark, Compaction.StoredCleanedOffset)
         {
             IsReplica = true,
             KnownEndOffset = LogEndOffset,
@@ -118,19 +118,19 @@ public sealed partial class Log
 
         reopened._folder.IsNew = _folder.IsNew;
         reopened.OnStartCheckpointed(Volatile.Read(ref _checkpointedStartOffset));
-        if (MayBeIncomplete)
+        if (Completeness.MayBeIncomplete)
         {
-            reopened.InheritLoss(this);
+            reopened.Completeness.InheritLoss(Completeness);
         }
         else
         {
-            reopened.MarkComplete();
+            reopened.Completeness.MarkComplete();
         }
 
         reopened._flusher.FlushInheritedChanges(_flusher);
         lock (Segments.Lock)
         {
-            Compaction.LowerCleanedOffset(reopened.Compaction.CleanedOffset);
+            Compaction.LowerCleanedOffset(reopened.Compaction.StoredCleanedOffset);
         }
     }
 
@@ -142,12 +142,12 @@ public sealed partial class Log
             StorageEvents.Repaired(logger, TopicPartition, Recovery);
         }
 
-        if (ExpectedEndOffset > 0)
+        if (Completeness.ExpectedEndOffset > 0)
         {
-            StorageEvents.EndsEarly(logger, TopicPartition, LogEndOffset, ExpectedEndOffset);
+            StorageEvents.EndsEarly(logger, TopicPartition, LogEndOffset, Completeness.ExpectedEndOffset);
         }
 
-        foreach (var range in Damage)
+        foreach (var range in Repair.Damage)
         {
             StorageEvents.Damaged(logger, TopicPartition, range.From, range.To - 1, range.Reason);
         }

@@ -11,8 +11,9 @@ namespace Milena.Storage;
 /// <see cref="LogIOException"/> and must be opened again. A resource shortage also throws that exception, but fails
 /// only the one call unless the log <see cref="IsInterrupted"/>.
 /// <para>
-/// This class is a facade. The components that its constructor creates do the work; each depends only on those created
-/// before it.
+/// This class is a facade for appending, reading and removing records. The components that its constructor creates do
+/// the work; each depends only on those created before it. Callers use three of them directly:
+/// <see cref="Compaction"/>, <see cref="Completeness"/> and <see cref="Repair"/>.
 /// </para>
 /// </remarks>
 public sealed partial class Log : IDisposable
@@ -36,7 +37,6 @@ public sealed partial class Log : IDisposable
     private readonly LogFolder _folder;
     private readonly LogOffsets _offsets;
     private readonly LogProducers _producers;
-    private readonly LogCompleteness _completeness;
     private readonly FlushPolicy _flushPolicy;
     private readonly LogFlusher _flusher;
     private readonly PageCacheEvictor _evictor;
@@ -45,7 +45,6 @@ public sealed partial class Log : IDisposable
     private readonly LogAppender _appender;
     private readonly LogTruncator _truncator;
     private readonly LogRetention _retention;
-    private readonly SegmentRepair _repair;
     private readonly EpochEndFile _lastStartOver;
     private readonly EpochEndFile _uncheckedEnd;
 
@@ -58,7 +57,6 @@ public sealed partial class Log : IDisposable
         _folder = folder;
         LeaderEpochs = loaded.LeaderEpochs;
         Recovery = loaded.Report;
-        HasRebuiltEpochs = loaded.HasRebuiltEpochs;
         TopicId = PartitionMetadata.TryRead(folder.Disk, folder.FullPath);
         _lastStartOver = new EpochEndFile(folder, LogFiles.StartOver);
         _uncheckedEnd = new EpochEndFile(folder, LogFiles.UncheckedEnd);
@@ -71,11 +69,11 @@ public sealed partial class Log : IDisposable
         Segments = new LogSegments(folder, _offsets, [.. loaded.Segments], loaded.GapsBelow);
         _checkpointedStartOffset = StartOffsetEntry;
         _producers = new LogProducers(folder, Segments, _offsets, loaded.Producers);
-        _completeness = new LogCompleteness(folder, Segments, _offsets, LeaderEpochs, loaded, recovery);
+        Completeness = new LogCompleteness(folder, Segments, _offsets, LeaderEpochs, loaded, recovery);
         _flushPolicy = new FlushPolicy(folder, Segments, _offsets);
-        _flusher = new LogFlusher(folder, Segments, _offsets, LeaderEpochs, _completeness, _flushPolicy);
-        Compaction = new CompactionState(
-            folder, Segments, _offsets, loaded.Producers, _completeness, recovery.CleanedOffset);
+        _flusher = new LogFlusher(folder, Segments, _offsets, LeaderEpochs, Completeness, _flushPolicy);
+        Compaction = new LogCompaction(
+            folder, Segments, _offsets, loaded.Producers, Completeness, recovery.CleanedOffset);
         DamageDetector = new DamageDetector(folder, Segments, LeaderEpochs, this);
         _evictor = new PageCacheEvictor(folder, Segments);
         _reader = new LogReader(folder, Segments, _offsets, LeaderEpochs, DamageDetector, _evictor);
@@ -83,7 +81,10 @@ public sealed partial class Log : IDisposable
         _appender = new LogAppender(folder, Segments, _offsets, LeaderEpochs, _producers, _reader, _flushPolicy);
         _truncator = new LogTruncator(folder, Segments, _offsets, LeaderEpochs, _producers, _flusher, Compaction);
         _retention = new LogRetention(folder, Segments, _offsets, LeaderEpochs, _producers, _flusher, _appender);
-        _repair = new SegmentRepair(folder, Segments, _offsets, LeaderEpochs, _producers, _flusher, Compaction);
+        Repair = new LogRepair(this, folder, Segments, _offsets, LeaderEpochs, _producers, _flusher, Compaction)
+        {
+            HasRebuiltEpochs = loaded.HasRebuiltEpochs,
+        };
 
         // Apply the high watermark now. It may not move until the next append, and READ_COMMITTED consumers would wait
         // until then.
@@ -98,6 +99,9 @@ public sealed partial class Log : IDisposable
     public TopicPartition TopicPartition => _folder.TopicPartition;
     public LogSettings Settings => _folder.Settings;
     public LeaderEpochs LeaderEpochs { get; }
+    public LogCompaction Compaction { get; }
+    public LogCompleteness Completeness { get; }
+    public LogRepair Repair { get; }
 
     /// <summary>The id of the topic that the records belong to; null if the folder does not record one.</summary>
     public Guid? TopicId { get; private set; }
@@ -130,10 +134,8 @@ public sealed partial class Log : IDisposable
     internal bool IsClosed => _folder.IsClosed;
     internal LogSegments Segments { get; }
     internal LogFlusher Flusher => _flusher;
-    internal CompactionState Compaction { get; }
     internal DamageDetector DamageDetector { get; }
     internal bool HasStartToCheckpoint => LogStartOffset > 0 || Volatile.Read(ref _checkpointedStartOffset) > 0;
-    internal int RepairCount => _repair.Count;
 
     // Identity, settings and closing
 
@@ -306,13 +308,18 @@ public sealed partial class Log : IDisposable
     /// The value that <see cref="TransactionOf"/> returned before the batch's transaction was verified to be open. If a
     /// marker was written since then, the batch is rejected: it would begin a transaction that never ends.
     /// </param>
+    /// <param name="originalCrc">Of a batch that a failback replays: see <see cref="FailbackReplay"/>.</param>
     /// <returns>
     /// <see cref="ErrorCode.None"/>, also for a duplicate batch; otherwise the reason for the rejection.
     /// </returns>
     public AppendResult Append(
-        Span<byte> batch, int leaderEpoch, AppendOrigin origin = AppendOrigin.Client, long entry = AnyTransaction)
+        Span<byte> batch,
+        int leaderEpoch,
+        AppendOrigin origin = AppendOrigin.Client,
+        long entry = AnyTransaction,
+        uint originalCrc = FailbackReplay.NoCrc)
     {
-        var result = _appender.AppendAsLeader(batch, leaderEpoch, origin, entry);
+        var result = _appender.AppendAsLeader(batch, leaderEpoch, origin, entry, originalCrc);
         if (Invariant.Enabled)
         {
             CheckInvariants();
@@ -392,6 +399,33 @@ public sealed partial class Log : IDisposable
     /// </remarks>
     /// <param name="appended">Bytes appended since the last call.</param>
     public void EvictReplicatedBytes(int appended) => _evictor.OnAppended(appended);
+
+    /// <summary>
+    /// Moves the log's end forward without records, so that the offsets of lost records are not used again.
+    /// </summary>
+    public void SkipTo(long offset, int leaderEpoch)
+    {
+        // A gap before the log's start would cut off the earlier records in tiered storage.
+        var mayFollowTieredRecords = Settings.RemoteStorageEnable && LogStartOffset > 0;
+        var mayStartOver = LogStartOffset == LogEndOffset && !mayFollowTieredRecords;
+        if (mayStartOver && offset > LogEndOffset)
+        {
+            TruncateFullyAndStartAt(offset);
+        }
+
+        var epoch = Math.Max(leaderEpoch, LeaderEpochs.Latest ?? leaderEpoch);
+        while (LogEndOffset < offset)
+        {
+            var offsetCount = (int)Math.Min(offset - LogEndOffset, int.MaxValue);
+            var result = AppendAsFollower(EmptyBatch.Create(LogEndOffset, offsetCount, epoch));
+            if (result.Error != ErrorCode.None)
+            {
+                throw new InvalidOperationException(result.Message);
+            }
+        }
+        // Start a new segment, so that restoring a backup of the old segment file cannot overwrite new records.
+        Roll();
+    }
 
     // Producers
 
@@ -532,6 +566,12 @@ public sealed partial class Log : IDisposable
     public static TimestampOffset FindLatestInBatch(
         ReadOnlySpan<byte> batch, in RecordBatchHeader header, long fromOffset) =>
         TimestampSearch.FindLatestInBatch(batch, header, fromOffset);
+
+    /// <summary>
+    /// Whether an offset from the log start up to this one may lack a readable record, as after compaction. Blocks on
+    /// the disk, and reads the log up to the first gap.
+    /// </summary>
+    public bool HasGapBelow(long offset) => _truncator.HasGapBelow(offset);
 
     // Flushing
 
@@ -689,199 +729,6 @@ public sealed partial class Log : IDisposable
     /// </summary>
     public void DeleteFilesDue() => Segments.Change(Segments.DeleteFilesDue);
 
-    // Compaction
-
-    /// <summary>
-    /// Below this offset each key has at most one record. Exclusive; the log start offset if the log was never
-    /// compacted.
-    /// </summary>
-    public long CleanedOffset => Math.Max(Compaction.CleanedOffset, LogStartOffset);
-
-    /// <summary>Up to this offset a cleaner may have removed records.</summary>
-    public long CompactedOffset => Math.Max(Compaction.CleanedOffset, PurgedOffset);
-
-    /// <summary>No record from this offset on has made a cleaner remove an earlier one.</summary>
-    /// <remarks>Every sealed segment counts, because a pass that runs or was interrupted is recorded nowhere.</remarks>
-    public long CleanableEndOffset
-    {
-        get
-        {
-            var hasCleaner = Settings.CleanupPolicy.HasFlag(CleanupPolicies.Compact);
-            return Math.Max(CompactedOffset, hasCleaner ? Segments.Active.BaseOffset : 0);
-        }
-    }
-
-    /// <summary>Whether a cleaner may have removed records below an offset in favor of records from it on.</summary>
-    public bool MayBeCompactedAcross(long offset) => LogStartOffset < offset && offset < CleanableEndOffset;
-
-    /// <summary>
-    /// Whether an offset from the log start up to this one may lack a readable record, as after compaction. Blocks on
-    /// the disk, and reads the log up to the first gap.
-    /// </summary>
-    public bool HasGapBelow(long offset) => _truncator.HasGapBelow(offset);
-
-    /// <summary>
-    /// Where the records end for which another replica may have removed earlier ones, before this log copied them. The
-    /// epoch is that of the last such record. <see cref="EpochEnd.Unknown"/> if there are none. Thread-safe.
-    /// </summary>
-    /// <remarks>A log that ends below it lacks keys, unless it is continued with those same records.</remarks>
-    public EpochEnd CopiedCompactionEnd => Compaction.Copied.End;
-
-    /// <summary>Sets <see cref="CopiedCompactionEnd"/> durably. Blocks on the disk.</summary>
-    public void SetCopiedCompactionEnd(EpochEnd end) => _folder.GuardWrite(() => Compaction.Copied.Write(end));
-
-    /// <summary>
-    /// Tombstones and transaction markers may be missing below this offset, and only there. Durable and thread-safe.
-    /// </summary>
-    /// <remarks>
-    /// In a copy that is still catching up, it can be above the log end offset. Such a copy started after the removals,
-    /// and so holds none of the records that the removed tombstones deleted.
-    /// </remarks>
-    public long PurgedOffset => Compaction.Purged.Offset;
-
-    /// <summary>
-    /// Whether <see cref="AdoptPurgedOffset"/> must be called before more records are copied from a source with this
-    /// purged offset.
-    /// </summary>
-    /// <param name="ofSource">The source's purged offset, read after the records that are to be appended.</param>
-    public bool MustAdoptPurgedOffset(long ofSource) =>
-        Math.Max(ofSource, LogEndOffset) != Math.Max(PurgedOffset, LogEndOffset);
-
-    /// <summary>
-    /// Whether this copy may hold records whose tombstones or markers a log with that purged offset no longer has.
-    /// </summary>
-    public bool HasMissedTombstones(long ofSource) =>
-        LogStartOffset < LogEndOffset && ofSource > Math.Max(PurgedOffset, LogEndOffset);
-
-    /// <summary>
-    /// Takes over the <see cref="PurgedOffset"/> of the log that this log copies. Blocks on the disk.
-    /// </summary>
-    /// <remarks>Records that were read from the source before this call must not be appended.</remarks>
-    /// <exception cref="InvalidOperationException">
-    /// <see cref="HasMissedTombstones"/>: the log has to be emptied and flushed first.
-    /// </exception>
-    public void AdoptPurgedOffset(long ofSource)
-    {
-        if (HasMissedTombstones(ofSource))
-        {
-            throw new InvalidOperationException($"The log of {TopicPartition} has missed tombstones.");
-        }
-
-        _folder.GuardWrite(
-            () => Compaction.Purged.Update(purgedOffset => Math.Max(ofSource, Math.Min(purgedOffset, LogEndOffset))));
-    }
-
-    // Damage and repair
-
-    /// <summary>The ranges that are known to be unreadable, in ascending order. Thread-safe.</summary>
-    /// <remarks>
-    /// A damaged batch stays in the log as such a range, and the records around it keep their offsets. So a damaged log
-    /// never makes another replica truncate, and loses only the damaged records. <see cref="CheckSuspects"/>
-    /// finds the ranges; a <see cref="LogRestore"/> repairs them.
-    /// </remarks>
-    public IEnumerable<DamagedRange> Damage => Segments.Damage;
-
-    /// <summary>The base offsets of the segments with damaged records or indexes.</summary>
-    public IEnumerable<long> DamagedSegments =>
-        Segments.All.Where(segment => segment.IsDamaged).Select(segment => segment.BaseOffset);
-
-    /// <summary>Whether a segment is suspect, or has damaged records or indexes. Thread-safe.</summary>
-    public bool NeedsRepair => Segments.NeedsRepair;
-
-    /// <summary>Whether the file of the log's first segment is gone or empty, although records belong there.</summary>
-    public bool HasLostFirstSegment => Segments.All is [{ Size: 0, IsDamaged: true }, _, ..];
-
-    /// <summary>
-    /// Whether the leader epochs were rebuilt from the batches when the log was opened. If so, they cannot be used to
-    /// validate the batches' epochs.
-    /// </summary>
-    public bool HasRebuiltEpochs { get; }
-
-    /// <summary>
-    /// Whether the log may have lost records at its end, by a crash or by damage, and has not been compared with other
-    /// replicas.
-    /// </summary>
-    public bool MayBeIncomplete => _completeness.MayBeIncomplete;
-
-    /// <summary>
-    /// An end offset that this log or another replica is known to have had. If the log ends below it, records are lost.
-    /// </summary>
-    public long ExpectedEndOffset => _completeness.ExpectedEndOffset;
-
-    /// <summary>Whether a checkpoint has shown that some records of the log's lost end were committed.</summary>
-    public bool HasLostCommittedEnd => _completeness.HasLostCommittedEnd;
-
-    /// <summary>Notes that the log may lack records, as when it replaces one whose folder is gone.</summary>
-    /// <param name="expectedEndOffset">0 if nothing is known of the lost log.</param>
-    public void MarkIncomplete(long expectedEndOffset) => _completeness.MarkIncomplete(expectedEndOffset);
-
-    /// <inheritdoc cref="LogCompleteness.InheritLoss"/>
-    internal void InheritLoss(Log replaced) => _completeness.InheritLoss(replaced._completeness);
-
-    /// <summary>Notes that the log has all committed records that any replica can give.</summary>
-    public void MarkComplete() => _completeness.MarkComplete();
-
-    /// <summary>
-    /// Reads the segments in which readers have met a fault, to learn what is damaged. Blocks on the disk.
-    /// </summary>
-    public void CheckSuspects(CancellationToken cancellationToken) => DamageDetector.CheckSuspects(cancellationToken);
-
-    /// <summary>Begins to replace a damaged segment, or all sealed segments. Blocks on the disk.</summary>
-    /// <param name="baseOffset">One of <see cref="DamagedSegments"/>.</param>
-    /// <param name="copiesAll">
-    /// True to take every record from another replica. Batches of two replicas that have compacted differently must not
-    /// be mixed: one may lack the tombstone or the transaction marker for a record that the other still has.
-    /// </param>
-    /// <returns>Null if the log has no such sealed segment, or if an earlier one must be repaired first.</returns>
-    public LogRestore? BeginRestore(long baseOffset, bool copiesAll) =>
-        _folder.Guard(() => _repair.Begin(this, baseOffset, copiesAll));
-
-    /// <summary>
-    /// Replaces the damaged segments with the restored ones. Only the log's writer may call it, and must flush
-    /// afterwards.
-    /// </summary>
-    /// <param name="sourcePurgedOffset">
-    /// The <see cref="PurgedOffset"/> of the replica whose records were copied; 0 if there was none.
-    /// </param>
-    /// <returns>False, with nothing changed, if the segments were deleted or truncated meanwhile.</returns>
-    public bool TryInstall(LogRestore restore, long sourcePurgedOffset)
-    {
-        var isInstalled = _repair.TryInstall(restore, sourcePurgedOffset);
-        if (Invariant.Enabled)
-        {
-            CheckInvariants();
-        }
-
-        return isInstalled;
-    }
-
-    /// <summary>
-    /// Moves the log's end forward without records, so that the offsets of lost records are not used again.
-    /// </summary>
-    public void SkipTo(long offset, int leaderEpoch)
-    {
-        // A gap before the log's start would cut off the earlier records in tiered storage.
-        var mayFollowTieredRecords = Settings.RemoteStorageEnable && LogStartOffset > 0;
-        var mayStartOver = LogStartOffset == LogEndOffset && !mayFollowTieredRecords;
-        if (mayStartOver && offset > LogEndOffset)
-        {
-            TruncateFullyAndStartAt(offset);
-        }
-
-        var epoch = Math.Max(leaderEpoch, LeaderEpochs.Latest ?? leaderEpoch);
-        while (LogEndOffset < offset)
-        {
-            var offsetCount = (int)Math.Min(offset - LogEndOffset, int.MaxValue);
-            var result = AppendAsFollower(EmptyBatch.Create(LogEndOffset, offsetCount, epoch));
-            if (result.Error != ErrorCode.None)
-            {
-                throw new InvalidOperationException(result.Message);
-            }
-        }
-        // Start a new segment, so that restoring a backup of the old segment file cannot overwrite new records.
-        Roll();
-    }
-
     /// <summary>
     /// Checks the invariants that hold after each change. A failed log is skipped, because it may have stopped halfway.
     /// </summary>
@@ -889,7 +736,7 @@ public sealed partial class Log : IDisposable
     /// The log start offset is not compared with the high watermark, because the metadata log never sets a high
     /// watermark. The log's owner checks that if needed.
     /// </remarks>
-    private void CheckInvariants()
+    internal void CheckInvariants()
     {
         if (!_folder.IsUsable)
         {
@@ -902,7 +749,7 @@ public sealed partial class Log : IDisposable
             FirstUnstableOffset is null
                 || (LogStartOffset <= FirstUnstableOffset && FirstUnstableOffset <= LogEndOffset));
         Invariant.Check(FlushedOffset <= LogEndOffset);
-        Invariant.Check(CleanedOffset <= LogEndOffset);
+        Invariant.Check(Compaction.CleanedOffset <= LogEndOffset);
         Invariant.Check(_producers.States.EndOffset == LogEndOffset);
 
         // Nothing is asserted of the offsets in a segment's batches, because damage can change them.

@@ -63,9 +63,9 @@ public sealed class LogCopy(Log source, Log target)
                 $"The log of {source.TopicPartition} holds no whole batch at offset {from}.");
         }
 
-        if (target.CopiedCompactionEnd != source.CopiedCompactionEnd)
+        if (target.Compaction.CopiedEnd != source.Compaction.CopiedEnd)
         {
-            target.SetCopiedCompactionEnd(source.CopiedCompactionEnd);
+            target.Compaction.SetCopiedEnd(source.Compaction.CopiedEnd);
         }
 
         if (target.LastStartOver != source.LastStartOver)
@@ -74,16 +74,16 @@ public sealed class LogCopy(Log source, Log target)
         }
 
         CopyUncheckedEnd();
-        var purgedOffset = source.PurgedOffset;
-        if (target.MustAdoptPurgedOffset(purgedOffset))
+        var purgedOffset = source.Compaction.PurgedOffset;
+        if (target.Compaction.MustAdoptPurgedOffset(purgedOffset))
         {
-            if (target.HasMissedTombstones(purgedOffset))
+            if (target.Compaction.HasMissedTombstones(purgedOffset))
             {
                 target.TruncateFullyAndStartAt(source.FirstSegmentOffset);
             }
 
             target.Flush();
-            target.AdoptPurgedOffset(purgedOffset);
+            target.Compaction.AdoptPurgedOffset(purgedOffset);
             return true;
         }
         if (target.LogEndOffset < from)

@@ -107,9 +107,9 @@ public sealed partial class LogDirectory
         var log = Log.Open(folder, settings, _environment, recovery, replaced: source);
         try
         {
-            if (source.MayBeIncomplete)
+            if (source.Completeness.MayBeIncomplete)
             {
-                log.InheritLoss(source);
+                log.Completeness.InheritLoss(source.Completeness);
             }
 
             // Assign the latest epoch again in case it has no records yet: epochs that are rebuilt from the batches

@@ -135,7 +135,7 @@ public sealed partial class LogDirectory
         {
             log = Log.Open(folder, settings, _environment, lost.Recovery);
             log.BindNewLogToTopic(lost.TopicId, _topicIds);
-            log.MarkIncomplete(lost.EndOffset);
+            log.Completeness.MarkIncomplete(lost.EndOffset);
             if (syncsNames)
             {
                 // If all records were deleted before the loss, only the first segment's name has the end offset.

@@ -426,7 +426,7 @@ public sealed partial class LogDirectory : IDisposable
         {
             var log = Log.Open(
                 folder, settings, _environment, _checkpoints.GetRecoveryState(partition, WasCleanShutdown));
-            log.MarkComplete();
+            log.Completeness.MarkComplete();
             return log;
         }
         catch (LogIOException error) when (error.IsShortage())
@@ -541,7 +541,7 @@ public sealed partial class LogDirectory : IDisposable
         }
         catch (JsonException)
         {
-            // Older brokers leave the marker empty. It still means a clean shutdown.
+            // Kafka left the marker empty before it stored the epoch. It still means a clean shutdown.
             return null;
         }
     }

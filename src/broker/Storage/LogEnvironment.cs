@@ -14,7 +14,7 @@ public interface IDiskErrorSink
     void DiskFailed(string logDirectory, Exception error);
 
     /// <summary>
-    /// The disk works, and the log <see cref="Log.NeedsRepair"/>. Called on any thread; must not block or throw.
+    /// The disk works, and the log <see cref="LogRepair.IsNeeded"/>. Called on any thread; must not block or throw.
     /// </summary>
     void DamageFound(Log log)
     {

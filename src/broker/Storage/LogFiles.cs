@@ -19,16 +19,16 @@ public static class LogFiles
     public const string LeaderEpochs = "leader-epoch-checkpoint";
     public const string Metadata = "partition.metadata";
 
-    /// <summary>Holds <see cref="Log.PurgedOffset"/>. Kafka has no such file, and ignores it.</summary>
+    /// <summary>Holds <see cref="LogCompaction.PurgedOffset"/>. Kafka has no such file, and ignores it.</summary>
     public const string PurgedOffset = "purged-offset-checkpoint";
 
-    /// <summary>Holds <see cref="Log.CopiedCompactionEnd"/>. Kafka and earlier versions ignore it.</summary>
+    /// <summary>Holds <see cref="LogCompaction.CopiedEnd"/>. Kafka ignores it.</summary>
     public const string CopiedCompaction = "copied-compaction-checkpoint";
 
-    /// <summary>Holds <see cref="Log.LastStartOver"/>. Kafka and earlier versions ignore it.</summary>
+    /// <summary>Holds <see cref="Log.LastStartOver"/>. Kafka ignores it.</summary>
     public const string StartOver = "start-over-checkpoint";
 
-    /// <summary>Holds <see cref="Log.UncheckedEnd"/>. Kafka and earlier versions ignore it.</summary>
+    /// <summary>Holds <see cref="Log.UncheckedEnd"/>. Kafka ignores it.</summary>
     public const string UncheckedEnd = "unchecked-end-checkpoint";
 
     /// <summary>Holds the <see cref="LogSummary"/>.</summary>

@@ -10,7 +10,7 @@ namespace Milena.Storage;
 /// <remarks>
 /// If the log has not changed since a clean shutdown, only the batches after the last index entry are read. Otherwise
 /// every batch is checked, from the segment of the recovery point on. A bad batch above the recovery point is a torn
-/// write, and the log ends there. Below it, it is damage: see <see cref="Log.Damage"/>.
+/// write, and the log ends there. Below it, it is damage: see <see cref="LogRepair.Damage"/>.
 /// </remarks>
 internal sealed partial class LogLoader(
     string folder, LogSettings settings, LogEnvironment environment, LogRecovery recovery)
@@ -45,7 +45,7 @@ internal sealed partial class LogLoader(
 
     private bool DefersSync => recovery.CallerSyncs && _report.IsClean;
 
-    /// <summary>Whether the log is a replica that neither Kafka nor an earlier version wrote last.</summary>
+    /// <summary>Whether the log is a replica that is not <see cref="LogRecovery.IsForeign"/>.</summary>
     private bool IsOwnReplica => recovery.IsReplica && !recovery.IsForeign;
 
     /// <summary>Whether the log is a replica that another process wrote last.</summary>

@@ -56,10 +56,7 @@ public readonly record struct LogRecovery(
     /// </summary>
     public bool IsReplica { get; init; }
 
-    /// <summary>
-    /// The checkpoints have no checksum, so Kafka or an earlier version wrote the folder last, and its summary is out
-    /// of date.
-    /// </summary>
+    /// <summary>The checkpoints have no checksum, as when Kafka wrote them, so the summary is out of date.</summary>
     public bool IsForeign { get; init; }
 
     /// <summary>The file of the log start offsets is damaged.</summary>

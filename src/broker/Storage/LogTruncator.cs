@@ -10,7 +10,7 @@ internal sealed class LogTruncator(
     LeaderEpochs epochs,
     LogProducers producers,
     LogFlusher flusher,
-    CompactionState compaction)
+    LogCompaction compaction)
 {
     /// <summary>A truncation has failed halfway, so the files may end before the log end offset.</summary>
     public bool IsUnfinished { get; private set; }

@@ -8,8 +8,8 @@ namespace Milena.Storage;
 /// <summary>A log directory's file of one offset per partition, lines of "topic partition offset".</summary>
 /// <remarks>
 /// One changed digit could delete records or skip their recovery, and Kafka's format has no checksum. So the last line
-/// holds one, as the offset of a partition whose name no topic can have. Kafka and earlier versions ignore that line,
-/// and drop it when they write the file.
+/// holds one, as the offset of a partition whose name no topic can have. Kafka ignores that line, and drops it when
+/// it writes the file.
 /// </remarks>
 public sealed class OffsetCheckpoint(IDisk disk, string directory, string name, ILogger logger)
 {

@@ -134,7 +134,7 @@ internal sealed class TopicIdFile(IDisk disk, string directory, IReadOnlyDiction
     }
 
     /// <summary>
-    /// An earlier version may have recreated a topic without updating this file. If a log of that topic later lost its
+    /// Kafka may have recreated a topic, and does not update this file. If a log of that topic later lost its
     /// <c>partition.metadata</c>, it would get the old id, and be set aside as a stray.
     /// </summary>
     private void RemoveOutdatedIds()

@@ -55,8 +55,8 @@ public sealed class ReadReplicaHandler(BrokerContext broker) : GuardedApiHandler
 
         // Read the purged offset after the records. The cleaner raises it before removing anything, so it then accounts
         // for all records that were purged from the data above.
-        response.PurgedOffset = log.PurgedOffset;
-        response.CleanableEndOffset = log.CleanableEndOffset;
+        response.PurgedOffset = log.Compaction.PurgedOffset;
+        response.CleanableEndOffset = log.Compaction.CleanableEndOffset;
         response.LogStartOffset = log.LogStartOffset;
         response.LogEndOffset = log.LogEndOffset;
         response.Epochs = [.. log.LeaderEpochs.Starts.Select(start => new ReadReplicaResponse.EpochStart

@@ -126,7 +126,7 @@ internal sealed partial class SharedPartition : IDisposable
                 return null;
             }
 
-            return Replica.Log.Damage.FirstOrDefault(range => range.From <= offset && offset < range.To);
+            return Replica.Log.Repair.Damage.FirstOrDefault(range => range.From <= offset && offset < range.To);
         }
     }
 

@@ -97,7 +97,8 @@ internal sealed class ReplicaMetrics(ReplicaHost replicas, MetadataStore metadat
         var repairs = replicas.Repairs;
         text.Gauge("milena_log_damaged_replicas", "Replicas on this broker that wait for a repair.")
             .Add(localReplicas.Count(
-                replica => replica.Log.NeedsRepair || replica.Log.ExpectedEndOffset > replica.Log.LogEndOffset));
+                replica => replica.Log.Repair.IsNeeded
+                    || replica.Log.Completeness.ExpectedEndOffset > replica.Log.LogEndOffset));
         text.Counter("milena_log_repaired_segments_total", "Damaged segments that this broker has replaced.")
             .Add(repairs.Repaired);
         text.Counter("milena_log_scrub_passes_total", "How often the background check has read all logs.")

@@ -19,7 +19,7 @@ public static class MetadataScrubber
 
     private static void StopIfDamaged(ReplicatedMetadataLog replica, QuorumLog log)
     {
-        if (log.Segments.NeedsRepair)
+        if (log.Segments.Repair.IsNeeded)
         {
             replica.CheckFiles(log.VerifyDamagedSegments);
         }

@@ -303,12 +303,13 @@ public sealed class QuorumLog : IDisposable
     /// <exception cref="MetadataDamagedException">Records cannot be read, or their file is deleted.</exception>
     internal void VerifyDamagedSegments()
     {
-        foreach (var range in _log.Damage.Where(range => range.To > _log.LogStartOffset))
+        foreach (var range in _log.Repair.Damage.Where(range => range.To > _log.LogStartOffset))
         {
             Read(Math.Max(range.From, _log.LogStartOffset), range.To, maxBytes: 1);
         }
 
-        var paths = _log.DamagedSegments.Select(offset => LogFiles.Path(_log.Folder, offset, LogFiles.LogSuffix));
+        var paths = _log.Repair.DamagedSegments
+            .Select(offset => LogFiles.Path(_log.Folder, offset, LogFiles.LogSuffix));
         if (paths.FirstOrDefault(path => !_environment.Disk.FileExists(path)) is { } missing)
         {
             throw new MetadataDamagedException($"The metadata segment '{missing}' is missing.");

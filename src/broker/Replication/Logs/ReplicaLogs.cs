@@ -99,14 +99,14 @@ public sealed class ReplicaLogs(
                 space);
         if (_missingLogEndOffsets.TryRemove(id, out var expectedEndOffset) && !KnowsOfLoss(log, expectedEndOffset))
         {
-            log.MarkIncomplete(expectedEndOffset);
+            log.Completeness.MarkIncomplete(expectedEndOffset);
         }
 
         return log;
     }
 
     private static bool KnowsOfLoss(Log log, long expectedEndOffset) =>
-        log.MayBeIncomplete && log.ExpectedEndOffset >= expectedEndOffset;
+        log.Completeness.MayBeIncomplete && log.Completeness.ExpectedEndOffset >= expectedEndOffset;
 
     /// <summary>The directories that get a new replica only if no other directory is left.</summary>
     private HashSet<string> GetDirectoriesToAvoid(MetadataImage image)
@@ -201,13 +201,13 @@ public sealed class ReplicaLogs(
     private Flusher GetFlusher(Log log) =>
         _flushers.GetAlternateLookup<ReadOnlySpan<char>>()[Path.GetDirectoryName(log.Folder.AsSpan())];
 
-    /// <inheritdoc cref="Log.AdoptPurgedOffset"/>
+    /// <inheritdoc cref="LogCompaction.AdoptPurgedOffset"/>
     public Task AdoptPurgedOffsetAsync(Log log, long ofLeader) =>
-        directories.RunAsync(() => log.AdoptPurgedOffset(ofLeader));
+        directories.RunAsync(() => log.Compaction.AdoptPurgedOffset(ofLeader));
 
-    /// <inheritdoc cref="Log.SetCopiedCompactionEnd"/>
+    /// <inheritdoc cref="LogCompaction.SetCopiedEnd"/>
     public Task SetCopiedCompactionEndAsync(Log log, EpochEnd end) =>
-        directories.RunAsync(() => log.SetCopiedCompactionEnd(end));
+        directories.RunAsync(() => log.Compaction.SetCopiedEnd(end));
 
     /// <inheritdoc cref="Log.SetLastStartOver"/>
     public Task SetLastStartOverAsync(Log log, EpochEnd startOver) =>

@@ -75,7 +75,8 @@ internal sealed class LastEpochRepair(
         return await change(writableLog =>
         {
             // Mark the log incomplete first, so that a crash before the batch is appended again does not hide the loss.
-            writableLog.MarkIncomplete(Math.Max(writableLog.ExpectedEndOffset, writableLog.LogEndOffset));
+            writableLog.Completeness.MarkIncomplete(
+                Math.Max(writableLog.Completeness.ExpectedEndOffset, writableLog.LogEndOffset));
             writableLog.TruncateTo(header.BaseOffset);
             if (!followsDamage)
             {
@@ -117,7 +118,7 @@ internal sealed class LastEpochRepair(
 
     private bool IsEpochTrusted(EpochStart start, List<PeerLog> peers)
     {
-        var isSuspect = start.Epoch > leaderEpoch || log.HasRebuiltEpochs;
+        var isSuspect = start.Epoch > leaderEpoch || log.Repair.HasRebuiltEpochs;
         return !isSuspect || peers.Exists(peer => peer.Epochs.Contains(start));
     }
 

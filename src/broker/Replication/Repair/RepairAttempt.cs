@@ -66,7 +66,7 @@ internal sealed class RepairAttempt(
 
         CaughtUpInEpoch = takeover?.LeaderEpoch;
         await repairs.RunOnDiskThreadAsync(CheckSuspectSegments).ConfigureAwait(false);
-        if (_log.Damage.Any())
+        if (_log.Repair.Damage.Any())
         {
             replica.Actor.Tell(ReplicaActor.DamageConfirmed.Instance, ActorRefs.NoSender);
         }
@@ -81,11 +81,11 @@ internal sealed class RepairAttempt(
     }
 
     private long FindNextDamagedSegment(long after) =>
-        _log.DamagedSegments.FirstOrDefault(baseOffset => baseOffset > after, NoSegment);
+        _log.Repair.DamagedSegments.FirstOrDefault(baseOffset => baseOffset > after, NoSegment);
 
     private bool CheckSuspectSegments()
     {
-        _log.CheckSuspects(repairs.Stopping);
+        _log.Repair.CheckSuspects(repairs.Stopping);
         return true;
     }
 
@@ -97,16 +97,17 @@ internal sealed class RepairAttempt(
     private async Task<bool> TryCatchUpWithPeersAsync(Takeover takeoverOptions)
     {
         // A log that was closed cleanly needs its peers only if the store shows that it lacks records.
-        if (!_log.MayBeIncomplete && tieredEndCheck is not null)
+        if (!_log.Completeness.MayBeIncomplete && tieredEndCheck is not null)
         {
             var isChecked = await TryContinueAfterTieredStorageAsync(takeoverOptions).ConfigureAwait(false);
-            return isChecked && !_log.MayBeIncomplete;
+            return isChecked && !_log.Completeness.MayBeIncomplete;
         }
 
         // Only a known loss makes the takeover wait for stopped peers. They would cut these records when they return.
         if (EndsAtSuspectCut && takeoverOptions.KeepsOffsets && ReplicaRepairs.FindLostEnd(_log) is null)
         {
-            await TryChangeLogAsync(log => log.MarkIncomplete(log.LogEndOffset + 1), takeoverOptions.LeaderEpoch)
+            await TryChangeLogAsync(
+                log => log.Completeness.MarkIncomplete(log.LogEndOffset + 1), takeoverOptions.LeaderEpoch)
                 .ConfigureAwait(false);
             return false;
         }
@@ -207,7 +208,8 @@ internal sealed class RepairAttempt(
             return null;
         }
 
-        return IsContinuationOfLocalLog(report) && report.EndOffset > _log.ExpectedEndOffset ? report : null;
+        var isBeyondExpectedEnd = report.EndOffset > _log.Completeness.ExpectedEndOffset;
+        return IsContinuationOfLocalLog(report) && isBeyondExpectedEnd ? report : null;
     }
 
     /// <summary>
@@ -221,7 +223,7 @@ internal sealed class RepairAttempt(
             takeoverOptions.History.StoredEndOffset = report.EndOffset;
         }
 
-        await TryChangeLogAsync(log => log.MarkIncomplete(report.EndOffset), takeoverOptions.LeaderEpoch)
+        await TryChangeLogAsync(log => log.Completeness.MarkIncomplete(report.EndOffset), takeoverOptions.LeaderEpoch)
             .ConfigureAwait(false);
     }
 
@@ -245,7 +247,7 @@ internal sealed class RepairAttempt(
         // The correction of a corrupt epoch may have turned further reports into continuations.
         takeoverOptions.History.AddReports(peersAhead);
         var initialEnd = _log.LogEndOffset;
-        var expectedEnd = _log.ExpectedEndOffset;
+        var expectedEnd = _log.Completeness.ExpectedEndOffset;
         foreach (var peer in peersAhead.TakeWhile(peer => peer.LastEpoch == peersAhead[0].LastEpoch))
         {
             if (await TryCopyMissingEndAsync(peer, takeoverOptions.LeaderEpoch).ConfigureAwait(false))
@@ -259,7 +261,7 @@ internal sealed class RepairAttempt(
             return true;
         }
 
-        var hasEmptiedLog = _log.ExpectedEndOffset > expectedEnd;
+        var hasEmptiedLog = _log.Completeness.ExpectedEndOffset > expectedEnd;
         if (hasEmptiedLog || !MayStopWaitingForPeers(takeoverOptions))
         {
             return false;
@@ -285,7 +287,7 @@ internal sealed class RepairAttempt(
 
         // Records that no other replica has were never committed, unless min.insync.replicas is 1 or all replicas lost
         // them in a power failure.
-        var wasUncommitted = CanProveUncommitted(responses) && !_log.HasLostCommittedEnd;
+        var wasUncommitted = CanProveUncommitted(responses) && !_log.Completeness.HasLostCommittedEnd;
         if (ReplicaRepairs.FindLostEnd(_log) is not { } lost || wasUncommitted || !takeoverOptions.KeepsOffsets)
         {
             return true;
@@ -326,7 +328,8 @@ internal sealed class RepairAttempt(
         var hasCopied = false;
         while (_log.LogEndOffset < peer.EndOffset)
         {
-            var copiesWholeLog = peer.StartOffset > _log.LogEndOffset || _log.HasMissedTombstones(peer.PurgedOffset);
+            var copiesWholeLog =
+                peer.StartOffset > _log.LogEndOffset || _log.Compaction.HasMissedTombstones(peer.PurgedOffset);
             var offset = copiesWholeLog ? peer.StartOffset : _log.LogEndOffset;
             var fetched = await ReadPeerLogAsync(peer.BrokerId, leaderEpoch, offset).ConfigureAwait(false);
             if (fetched is null || fetched.Batches.IsEmpty || fetched.PurgedOffset != peer.PurgedOffset)
@@ -363,14 +366,14 @@ internal sealed class RepairAttempt(
         if (copiesWholeLog || mustAlignEmptyLog)
         {
             // Mark the log incomplete, so that it cannot lead with a partial copy if the peer fails during the copy.
-            log.MarkIncomplete(Math.Max(log.ExpectedEndOffset, fetched.EndOffset));
+            log.Completeness.MarkIncomplete(Math.Max(log.Completeness.ExpectedEndOffset, fetched.EndOffset));
             log.TruncateFullyAndStartAt(Math.Min(offset, first.BaseOffset));
             log.Flush();
         }
 
-        if (log.MustAdoptPurgedOffset(fetched.PurgedOffset))
+        if (log.Compaction.MustAdoptPurgedOffset(fetched.PurgedOffset))
         {
-            log.AdoptPurgedOffset(fetched.PurgedOffset);
+            log.Compaction.AdoptPurgedOffset(fetched.PurgedOffset);
         }
 
         var previousEnd = log.LogEndOffset;
@@ -397,7 +400,7 @@ internal sealed class RepairAttempt(
         }
 
         var end = _log.NextSegmentBase(segment);
-        if (_log.Damage.FirstOrDefault(range => range.From >= segment && range.From < end) is not { } damage)
+        if (_log.Repair.Damage.FirstOrDefault(range => range.From >= segment && range.From < end) is not { } damage)
         {
             await TryRestoreSegmentAsync(segment, sources: [], copiesWholeSegment: false, acceptsLoss: false)
                 .ConfigureAwait(false);
@@ -406,14 +409,15 @@ internal sealed class RepairAttempt(
 
         // The store may have the missing segment. That is known once this replica leads and has listed the store.
         var isStoreUnlisted = tieredEndCheck is not null && replica.Tier is null;
-        if (isStoreUnlisted && otherBrokers.Count == 0 && _log.HasLostFirstSegment)
+        if (isStoreUnlisted && otherBrokers.Count == 0 && _log.Repair.HasLostFirstSegment)
         {
             return;
         }
 
         var responses = await QueryPeersAsync(leaderEpoch: -1).ConfigureAwait(false);
         var peers = responses.Select(response => response.Log).OfType<PeerLog>().ToList();
-        var isCompacted = peers.Select(peer => peer.PurgedOffset).Append(_log.CompactedOffset).Max() > segment;
+        var isCompacted =
+            peers.Select(peer => peer.PurgedOffset).Append(_log.Compaction.CompactedOffset).Max() > segment;
         var haveAllResponded = peers.Count == responses.Length;
         if (haveAllResponded
             && await TryDropDamagedRangeAsync(damage, peers, isCompacted, CanProveUncommitted(responses))
@@ -451,7 +455,7 @@ internal sealed class RepairAttempt(
         {
             // Operators sometimes delete the oldest segment files to free disk space. Move the log start past them, so
             // that consumers do not get stuck there.
-            var isFirstSegmentGone = _log.HasLostFirstSegment && damage.From == _log.FirstSegmentOffset;
+            var isFirstSegmentGone = _log.Repair.HasLostFirstSegment && damage.From == _log.FirstSegmentOffset;
             return isFirstSegmentGone
                 && !MayCutOffTieredRecords(newStartOffset: damage.To)
                 && await TryChangeLogAsync(log => ReportAndDropFirstSegment(log, damage)).ConfigureAwait(false);
@@ -500,7 +504,7 @@ internal sealed class RepairAttempt(
         long segment, List<PeerLog> sources, bool copiesWholeSegment, bool acceptsLoss)
     {
         var restore =
-            await repairs.RunOnDiskThreadAsync(() => _log.BeginRestore(segment, copiesWholeSegment))
+            await repairs.RunOnDiskThreadAsync(() => _log.Repair.BeginRestore(segment, copiesWholeSegment))
                 .ConfigureAwait(false);
         if (restore is null)
         {
@@ -545,7 +549,7 @@ internal sealed class RepairAttempt(
             repairs.OnLost(replica, range);
         }
 
-        return log.TryInstall(restore, purgedOffset);
+        return log.Repair.TryInstall(restore, purgedOffset);
     }
 
     private async Task<bool> TryFillGapFromPeersAsync(LogRestore restore, List<PeerLog> sources)

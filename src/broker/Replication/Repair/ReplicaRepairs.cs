@@ -227,7 +227,7 @@ public sealed class ReplicaRepairs : IDisposable
     /// <summary>The range at its end that a log is known to have lost; null if there is none.</summary>
     internal static DamagedRange? FindLostEnd(Log log)
     {
-        var expectedEnd = log.ExpectedEndOffset;
+        var expectedEnd = log.Completeness.ExpectedEndOffset;
         var end = log.LogEndOffset;
         if (expectedEnd <= end)
         {
@@ -274,12 +274,12 @@ public sealed class ReplicaRepairs : IDisposable
     {
         if (FindLostEnd(log) is not { } lostEnd)
         {
-            return log.Damage;
+            return log.Repair.Damage;
         }
 
         var hint = log.Settings.RemoteStorageEnable
             ? ". If tiered storage fails, repair it first: it may have these records, and the partition waits for it"
             : "";
-        return log.Damage.Append(lostEnd with { Reason = lostEnd.Reason + hint });
+        return log.Repair.Damage.Append(lostEnd with { Reason = lostEnd.Reason + hint });
     }
 }

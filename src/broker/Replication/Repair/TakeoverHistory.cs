@@ -19,7 +19,7 @@ internal sealed class TakeoverHistory
     public long? FailedCopyOffset { get; set; }
 
     /// <summary>Whether nothing but a peer's report makes the log expect its end.</summary>
-    public bool IsLossOnlyReported(Log log) => log.ExpectedEndOffset == StoredEndOffset;
+    public bool IsLossOnlyReported(Log log) => log.Completeness.ExpectedEndOffset == StoredEndOffset;
 
     public void AddReports(IEnumerable<PeerLog> continuations)
     {

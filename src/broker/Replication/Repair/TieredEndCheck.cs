@@ -88,13 +88,13 @@ internal sealed class TieredEndCheck(
     {
         // The takeover reports a known range next, and a mirror fetches the records again.
         var log = replica.Log;
-        if (log.ExpectedEndOffset <= offset && takeover.KeepsOffsets)
+        if (log.Completeness.ExpectedEndOffset <= offset && takeover.KeepsOffsets)
         {
             repairs.OnTailLost(replica, offset, "its disk lacked records, and tiered storage ends there");
         }
 
         // Other replicas may have records beyond the store's end.
-        log.MarkIncomplete(log.ExpectedEndOffset);
+        log.Completeness.MarkIncomplete(log.Completeness.ExpectedEndOffset);
         log.TruncateFullyAndStartAt(offset);
     }
 }

@@ -108,7 +108,7 @@ internal sealed class FailbackTruncation(
             && log.LogEndOffset <= truncation.SavedEndOffset;
 
         // Compaction may have removed earlier values in favor of the saved ones. Their keys would have none.
-        var isCompacted = log.MayBeCompactedAcross(truncation.Offset);
+        var isCompacted = log.Compaction.MayBeCompactedAcross(truncation.Offset);
         var isOnlyInTier = log.Settings.RemoteStorageEnable && truncation.Offset < log.LogStartOffset;
         return endsWithSavedRecords && !isCompacted && !isOnlyInTier ? truncation : null;
     }

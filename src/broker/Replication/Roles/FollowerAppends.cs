@@ -103,7 +103,7 @@ internal sealed class FollowerAppends(
 
     public Task OnAdoptPurgedAsync(AdoptPurged adopt) => ChangeLogUnlessStaleAsync(adopt.At, adopt.Reply, async () =>
     {
-        if (replica.Log.HasMissedTombstones(adopt.PurgedOffset))
+        if (replica.Log.Compaction.HasMissedTombstones(adopt.PurgedOffset))
         {
             logger.Warning(
                 "{0}: this log ends at {1}, and the leader of epoch {2} has removed tombstones up to {3}. The partition is copied again",
@@ -223,7 +223,7 @@ internal sealed class FollowerAppends(
     /// <param name="probed">The response to the probe of <see cref="FollowerRole.Position"/>.</param>
     private async Task CheckUnfinishedCopyAsync(Truncate probed)
     {
-        var compaction = replica.Log.CopiedCompactionEnd;
+        var compaction = replica.Log.Compaction.CopiedEnd;
         if (probed.Epoch == compaction.Epoch && probed.EndOffset >= compaction.EndOffset)
         {
             follower.ConfirmCopiedCompaction();
@@ -368,13 +368,13 @@ internal sealed class FollowerAppends(
         var log = replica.Log;
         if (isFailback)
         {
-            return log.MayBeCompactedAcross(offset);
+            return log.Compaction.MayBeCompactedAcross(offset);
         }
 
         // The cleaned offset does not show what another replica had compacted before this one copied it. That can be
         // any committed record.
         var hasCleaner = log.Settings.CleanupPolicy.HasFlag(CleanupPolicies.Compact);
-        var mayCutReplacements = offset < log.CleanedOffset || (hasCleaner && losesRecords);
+        var mayCutReplacements = offset < log.Compaction.CleanedOffset || (hasCleaner && losesRecords);
         return mayCutReplacements && log.HasGapBelow(offset);
     }
 

@@ -16,7 +16,7 @@ internal sealed class FollowerRole(ReplicaHost host, Replica replica, ReplicaRol
     private bool _hasFlushedToJoin;
 
     /// <summary>
-    /// The leader epoch whose leader is known to have the records up to <see cref="Storage.Log.CopiedCompactionEnd"/>.
+    /// The leader epoch whose leader is known to have the records up to <see cref="Storage.LogCompaction.CopiedEnd"/>.
     /// </summary>
     private int _compactionConfirmedInEpoch = -1;
 
@@ -30,7 +30,7 @@ internal sealed class FollowerRole(ReplicaHost host, Replica replica, ReplicaRol
         {
             var end = replica.Log.LogEndOffset;
             var lastEpoch = replica.History.Epochs.Latest ?? -1;
-            var compaction = replica.Log.CopiedCompactionEnd;
+            var compaction = replica.Log.Compaction.CopiedEnd;
             // A log with a later epoch has led since the copy, so its gaps are the partition's.
             var isUnfinishedCopy = end < compaction.EndOffset && lastEpoch <= compaction.Epoch;
             if (isUnfinishedCopy && _compactionConfirmedInEpoch != role.Epoch)

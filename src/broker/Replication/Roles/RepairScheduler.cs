@@ -92,7 +92,7 @@ internal sealed class RepairScheduler(
             ReportBatchesCutByRecovery();
         }
 
-        var isIntactSoleReplica = isSoleReplicaWithoutLostEnd && !log.NeedsRepair && TieredEndCheck is null;
+        var isIntactSoleReplica = isSoleReplicaWithoutLostEnd && !log.Repair.IsNeeded && TieredEndCheck is null;
         // A topic that was created again begins above leader epoch 0.
         var hasFirstLeader = registration is { LeaderEpoch: 0 } or { PartitionEpoch: 0 };
         if (registration.Isr.Length > 1 || hasFirstLeader || isIntactSoleReplica)
@@ -114,7 +114,8 @@ internal sealed class RepairScheduler(
     }
 
     public bool IsInIsrButMayBeIncomplete(PartitionRegistration registration) =>
-        (replica.Log.MayBeIncomplete || _mayBeBehindStore) && registration.Isr.Contains(replica.Id.BrokerId);
+        (replica.Log.Completeness.MayBeIncomplete || _mayBeBehindStore)
+        && registration.Isr.Contains(replica.Id.BrokerId);
 
     public void BeginTakeover(Assign assign)
     {
@@ -144,7 +145,7 @@ internal sealed class RepairScheduler(
 
         // A paused follower makes an attempt even if retention has removed the damage, because the attempt's end
         // resumes it.
-        if (PendingTakeover is null && !_isFollowerPaused && !replica.Log.NeedsRepair)
+        if (PendingTakeover is null && !_isFollowerPaused && !replica.Log.Repair.IsNeeded)
         {
             return;
         }
@@ -203,7 +204,7 @@ internal sealed class RepairScheduler(
             _waitingSinceMs = host.NowMs;
         }
 
-        var isDone = PendingTakeover is null && !replica.Log.NeedsRepair;
+        var isDone = PendingTakeover is null && !replica.Log.Repair.IsNeeded;
         _failedAttempts = isDone ? 0 : _failedAttempts + 1;
         if (_isFollowerPaused && CanResumeFollower())
         {
@@ -224,7 +225,7 @@ internal sealed class RepairScheduler(
     /// </summary>
     public void StepDownIfDamaged()
     {
-        if (PendingTakeover is not null || role.IsOffline || !replica.Log.Damage.Any())
+        if (PendingTakeover is not null || role.IsOffline || !replica.Log.Repair.Damage.Any())
         {
             return;
         }
@@ -275,19 +276,19 @@ internal sealed class RepairScheduler(
     {
         _mayBeBehindStore = false;
         var log = replica.Log;
-        if (log is { MayBeIncomplete: true, Recovery.SuspectCut: not null })
+        if (log is { Completeness.MayBeIncomplete: true, Recovery.SuspectCut: not null })
         {
             role.RunDiskOperation(
                 "the log cannot forget its cut", () => host.LogDirectories.Of(log).ForgetSuspectCut(log));
         }
 
-        log.MarkComplete();
+        log.Completeness.MarkComplete();
     }
 
     private void ReportBatchesCutByRecovery()
     {
         var log = replica.Log;
-        if (log is not { MayBeIncomplete: true, Recovery.SuspectCut: { } cut })
+        if (log is not { Completeness.MayBeIncomplete: true, Recovery.SuspectCut: { } cut })
         {
             return;
         }
@@ -309,7 +310,7 @@ internal sealed class RepairScheduler(
         _failedAttempts = 0;
     }
 
-    private bool CanResumeFollower() => !replica.Log.Damage.Any() || _failedAttempts >= MaxAttemptsOutOfSync;
+    private bool CanResumeFollower() => !replica.Log.Repair.Damage.Any() || _failedAttempts >= MaxAttemptsOutOfSync;
 
     private Takeover CreateTakeover(Assign assign) => new(
         assign.Registration.LeaderEpoch,

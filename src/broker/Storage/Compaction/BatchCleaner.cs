@@ -11,7 +11,7 @@ namespace Milena.Storage;
 /// and a consumer that reads the whole log within that time sees every deletion.
 /// </remarks>
 /// <param name="purgesBelow">From this offset on, tombstones and markers are kept regardless of their age.</param>
-/// <param name="purgedBefore">The log's <see cref="Log.PurgedOffset"/> when the pass began.</param>
+/// <param name="purgedBefore">The log's <see cref="LogCompaction.PurgedOffset"/> when the pass began.</param>
 internal sealed class BatchCleaner(
     OffsetMap map,
     CleanerTransactions transactions,

@@ -65,7 +65,7 @@ internal sealed class CompactionPass(
         var purgesBelow = Math.Min(cleanable.DirtyFrom, copiedOffset);
         using var cleaner = new BatchCleaner(
             map, transactions, lastBatches, log.Environment.NowMs, log.Settings.DeleteRetentionMs, purgesBelow,
-            log.PurgedOffset)
+            log.Compaction.PurgedOffset)
         {
             KeepsTombstones = log.Settings.KeyIndex,
             ExpiryNowMs = log.Environment.ExpiryNowMs,

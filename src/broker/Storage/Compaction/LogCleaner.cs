@@ -94,7 +94,7 @@ public sealed class LogCleaner(
     /// <returns>False if the pass is postponed.</returns>
     private bool TryCleanLog(LogDirectory directory, Log log, in Cleanable cleanable)
     {
-        var repairs = log.RepairCount;
+        var repairs = log.Repair.Count;
         try
         {
             RunCompactionPass(directory, log, cleanable);
@@ -193,7 +193,8 @@ public sealed class LogCleaner(
             var movingPartitions = directories().SelectMany(directory => directory.Futures.Keys).ToHashSet();
             foreach (var directory in directories())
             {
-                _damagedLogs.RemoveWhere(damaged => damaged.Log.IsClosed || damaged.Log.RepairCount != damaged.Repairs);
+                _damagedLogs.RemoveWhere(
+                    damaged => damaged.Log.IsClosed || damaged.Log.Repair.Count != damaged.Repairs);
                 foreach (var log in directory.Logs.Values)
                 {
                     if (movingPartitions.Contains(log.TopicPartition) || IsExcludedFromCleaning(log))
@@ -233,7 +234,9 @@ public sealed class LogCleaner(
     }
 
     private bool IsExcludedFromCleaning(Log log) =>
-        _logsBeingCleaned.Contains(log) || _damagedLogs.Contains((log, log.RepairCount)) || _deferredLogs.Contains(log);
+        _logsBeingCleaned.Contains(log)
+        || _damagedLogs.Contains((log, log.Repair.Count))
+        || _deferredLogs.Contains(log);
 
     private void RunCompactionPass(LogDirectory directory, Log log, in Cleanable cleanable)
     {

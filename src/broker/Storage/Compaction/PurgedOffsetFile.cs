@@ -3,7 +3,7 @@ using System.Globalization;
 namespace Milena.Storage;
 
 /// <summary>
-/// The file <c>purged-offset-checkpoint</c>, which holds <see cref="Log.PurgedOffset"/>. Thread-safe.
+/// The file <c>purged-offset-checkpoint</c>, which holds <see cref="LogCompaction.PurgedOffset"/>. Thread-safe.
 /// </summary>
 /// <remarks>
 /// A copy of a compacted log may hold a record whose tombstone the source removed before it was copied. The deleted key

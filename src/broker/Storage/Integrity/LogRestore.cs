@@ -8,7 +8,7 @@ namespace Milena.Storage;
 /// another replica.
 /// </summary>
 /// <remarks>
-/// The log is unchanged until <see cref="Log.TryInstall"/>, so a failed repair costs no record. All indexes are
+/// The log is unchanged until <see cref="LogRepair.TryInstall"/>, so a failed repair costs no record. All indexes are
 /// computed from the batches. Every method blocks on the disk, and may run concurrently with the log's writer.
 /// </remarks>
 public sealed class LogRestore : IDisposable

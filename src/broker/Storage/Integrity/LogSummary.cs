@@ -24,16 +24,15 @@ internal readonly record struct SegmentSummary(
 /// each segment   BaseOffset Size OffsetEntries LargestTimestamp TransactionsChecksum
 /// last line      CRC-32C of all lines before
 /// </code>
-/// Incompleteness is 0 for a complete log, and otherwise 1 plus <see cref="LostCommittedEndOffset"/>. Earlier versions
-/// read it as a flag.
+/// Incompleteness is 0 for a complete log, and otherwise 1 plus <see cref="LostCommittedEndOffset"/>.
 /// The file may be missing or out of date, as after a crash. A mismatch therefore only makes the log check or rebuild
 /// something, and never drops a record.
 /// </remarks>
 /// <param name="GapsBelow">
 /// Up to this offset Kafka's cleaner has left gaps between segments. Elsewhere such a gap is damage.
 /// </param>
-/// <param name="MayBeIncomplete"><inheritdoc cref="Log.MayBeIncomplete"/></param>
-/// <param name="ExpectedEndOffset"><inheritdoc cref="Log.ExpectedEndOffset"/></param>
+/// <param name="MayBeIncomplete"><inheritdoc cref="LogCompleteness.MayBeIncomplete"/></param>
+/// <param name="ExpectedEndOffset"><inheritdoc cref="LogCompleteness.ExpectedEndOffset"/></param>
 internal sealed record LogSummary(
     long GapsBelow,
     uint EpochsChecksum,

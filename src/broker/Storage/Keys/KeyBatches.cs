@@ -62,7 +62,7 @@ public static class KeyBatches
     /// <summary>From this offset on, no cleaner has changed the log or is changing it.</summary>
     internal static long GetFirstUncompactedOffset(Log log)
     {
-        var compactedOffset = log.CompactedOffset;
+        var compactedOffset = log.Compaction.CompactedOffset;
         var isCompacted = log.Settings.CleanupPolicy.HasFlag(CleanupPolicies.Compact);
         var cleanableEndOffset = isCompacted ? log.Segments.Active.BaseOffset : 0;
         return Math.Max(compactedOffset, cleanableEndOffset);

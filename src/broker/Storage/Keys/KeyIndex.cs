@@ -196,7 +196,7 @@ public sealed class KeyIndex
     }
 
     /// <summary>Below this offset, compaction has left only the last committed record of each key.</summary>
-    public long CleanedOffset => _log.Compaction.CleanedOffset;
+    public long CleanedOffset => _log.Compaction.StoredCleanedOffset;
 
     // Maintenance
 

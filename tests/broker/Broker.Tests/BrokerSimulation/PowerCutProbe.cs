@@ -82,7 +82,7 @@ internal sealed class PowerCutProbe(SimulatedCluster cluster)
             return $"ends at {end}, although it was flushed up to {running.FlushedOffset}";
         }
 
-        if (recovered.DamagedSegments.ToList() is [var segment, ..])
+        if (recovered.Repair.DamagedSegments.ToList() is [var segment, ..])
         {
             return $"counts its segment {segment} as damaged, and has the offsets from {start} to {end}";
         }

@@ -68,7 +68,7 @@ public sealed class CompactedReplicaTests
         // The high watermark stays at the end of the first segment, so one fetch reaches it.
         cluster.Network.Cut(1, 3);
         await cluster.Nodes[1].AppendAsync(moved, Batch("bob", "here"), acks: 0);
-        await Wait.UntilAsync(() => cluster.Nodes[1].Find(moved)!.Log.CleanedOffset == batchesPerSegment);
+        await Wait.UntilAsync(() => cluster.Nodes[1].Find(moved)!.Log.Compaction.CleanedOffset == batchesPerSegment);
 
         cluster.Controller.BeginReassignment(moved, [1, 3, 2]);
 
@@ -91,7 +91,7 @@ public sealed class CompactedReplicaTests
         await Wait.UntilAsync(async () =>
         {
             await cluster.AppendAsync(Orders, Batch("filler", "any"));
-            return cluster.Nodes.Values.Count(node => node.Find(Orders)!.Log.CleanedOffset > newer.BaseOffset) == 2;
+            return cluster.Nodes.Values.Count(node => node.Find(Orders)!.Log.Compaction.CleanedOffset > newer.BaseOffset) == 2;
         });
         cluster.Controller.Unfence(3);
         cluster.Controller.Elect(Orders, 3, unclean: true);
@@ -120,7 +120,7 @@ public sealed class CompactedReplicaTests
         await Wait.UntilAsync(async () =>
         {
             await cluster.AppendAsync(Orders, Batch("filler", "any"));
-            return compacted.CleanedOffset > newer.BaseOffset;
+            return compacted.Compaction.CleanedOffset > newer.BaseOffset;
         });
 
         // The lag keeps broker 2 from compacting its copy.

@@ -77,7 +77,7 @@ public sealed partial class DamageRepairTests
         Assert.Equal(30, (await cluster.AppendAsync(Unreplicated, Batches.Plain(valueBytes: 300))).BaseOffset);
         Assert.Equal(
             (secondSegmentBase - 1L, (long)secondSegmentBase),
-            node.Find(Unreplicated)!.Log.Damage.Select(range => (range.From, range.To)).Single());
+            node.Find(Unreplicated)!.Log.Repair.Damage.Select(range => (range.From, range.To)).Single());
         Assert.Equal(
             bytes[(secondSegmentBase * BatchBytes)..],
             TestCluster.ReadLogBytes(node.Find(Unreplicated)!, from: secondSegmentBase)[..^BatchBytes]);
@@ -147,8 +147,8 @@ public sealed partial class DamageRepairTests
         if (losesSnapshot)
         {
             // Without the marker and the producer snapshot, the later segment's index cannot be rebuilt reliably.
-            Assert.Null(node.Find(Orders)!.Log.BeginRestore(secondSegmentBase, copiesAll: false));
-            Assert.Contains(secondSegmentBase, node.Find(Orders)!.Log.DamagedSegments);
+            Assert.Null(node.Find(Orders)!.Log.Repair.BeginRestore(secondSegmentBase, copiesAll: false));
+            Assert.Contains(secondSegmentBase, node.Find(Orders)!.Log.Repair.DamagedSegments);
         }
         else
         {
@@ -157,7 +157,7 @@ public sealed partial class DamageRepairTests
 
         cluster.StartNode(1);
         cluster.StartNode(2);
-        await cluster.WhenAsync("the log is repaired", () => !node.Find(Orders)!.Log.NeedsRepair);
+        await cluster.WhenAsync("the log is repaired", () => !node.Find(Orders)!.Log.Repair.IsNeeded);
         Assert.Equal(aborted, GetAbortedTransactions(node.Find(Orders)!));
     }
 

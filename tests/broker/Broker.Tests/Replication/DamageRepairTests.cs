@@ -201,9 +201,8 @@ public sealed partial class DamageRepairTests
         for (short version = 4; version <= 18; version++)
         {
             var (data, _) = await FetchAsync(node, Unreplicated, 2, version: version);
-            // Earlier versions cannot carry the end of the damage.
             Assert.Equal(
-                (ErrorCode.CorruptMessage, version >= 12 ? 3 : -1), (data.ErrorCode, data.SnapshotId.EndOffset));
+                (ErrorCode.CorruptMessage, 3, -1), (data.ErrorCode, data.DamageEndOffset, data.SnapshotId.EndOffset));
         }
 
         Assert.Equal(bytes[..(2 * BatchBytes)], TestCluster.ReadLogBytes(node.Find(Unreplicated)!));
@@ -278,7 +277,7 @@ public sealed partial class DamageRepairTests
 
         node = cluster.StartNode(1);
         await cluster.WhenAsync(
-            "the log is sound", () => node.Find(Unreplicated) is { Leadership.IsLeader: true, Log.NeedsRepair: false });
+            "the log is sound", () => node.Find(Unreplicated) is { Leadership.IsLeader: true, Log.Repair.IsNeeded: false });
         Assert.Equal([.. bytes, .. newerBytes], TestCluster.ReadLogBytes(node.Find(Unreplicated)!));
     }
 
@@ -486,7 +485,7 @@ public sealed partial class DamageRepairTests
             var repaired = -1L;
             return Wait.WhenAsync(repairs.Scrubber.NextPass, () =>
             {
-                var isSound = node.Find(partition) is { Log.NeedsRepair: false };
+                var isSound = node.Find(partition) is { Log.Repair.IsNeeded: false };
                 if (!isSound || repairs.Repaired != repaired)
                 {
                     repaired = repairs.Repaired;
@@ -496,7 +495,7 @@ public sealed partial class DamageRepairTests
                 }
 
                 cleanAfter = Math.Min(cleanAfter, repairs.Scrubber.Passes + 2);
-                return repairs.Scrubber.Passes >= cleanAfter && !node.Find(partition)!.Log.NeedsRepair;
+                return repairs.Scrubber.Passes >= cleanAfter && !node.Find(partition)!.Log.Repair.IsNeeded;
             }, describe, $"broker {node.Id} is repaired");
         }
     }

@@ -143,7 +143,7 @@ public sealed class MissingLogTests
             var replacement = directories.Open(Single, lost.TopicId!.Value, lost.Settings, Guid.Empty, avoided);
 
             Assert.Equal(hasFailed, replacement.Folder != lost.Folder);
-            Assert.True(replacement.HasLostCommittedEnd);
+            Assert.True(replacement.Completeness.HasLostCommittedEnd);
         };
         var node = cluster.StartNode(1);
 

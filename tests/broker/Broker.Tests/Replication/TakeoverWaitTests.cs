@@ -183,7 +183,7 @@ public sealed class TakeoverWaitTests
         await cluster.CrashAsync(1, losesPower: true);
         var restarted = cluster.StartNode(1);
         await cluster.WhenAsync("broker 1 has its replica", () => restarted.Find(Orders) is not null);
-        Assert.Equal(1, restarted.Find(Orders)!.Log.ExpectedEndOffset);
+        Assert.Equal(1, restarted.Find(Orders)!.Log.Completeness.ExpectedEndOffset);
     }
 
     [Fact]

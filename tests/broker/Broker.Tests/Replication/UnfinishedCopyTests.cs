@@ -130,7 +130,7 @@ public sealed class UnfinishedCopyTests
         await Wait.UntilAsync(async () =>
         {
             await cluster.AppendAsync(Orders, Batch("filler", "any"));
-            return compacted.CleanedOffset > newer.BaseOffset;
+            return compacted.Compaction.CleanedOffset > newer.BaseOffset;
         });
 
         // The lag keeps broker 2 from compacting its copy.

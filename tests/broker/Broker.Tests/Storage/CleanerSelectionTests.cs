@@ -45,9 +45,9 @@ public sealed class CleanerSelectionTests : IDiskErrorSink, IDisposable
         Write(dirtier, 300);
         Write(lessDirty, 100);
         Assert.True(_cleaner.CleanNext());
-        Assert.Equal((310, 10), (dirtier.CleanedOffset, lessDirty.CleanedOffset));
+        Assert.Equal((310, 10), (dirtier.Compaction.CleanedOffset, lessDirty.Compaction.CleanedOffset));
         Assert.True(_cleaner.CleanNext());
-        Assert.Equal(110, lessDirty.CleanedOffset);
+        Assert.Equal(110, lessDirty.Compaction.CleanedOffset);
         Assert.False(_cleaner.CleanNext());
     }
 
@@ -61,7 +61,7 @@ public sealed class CleanerSelectionTests : IDiskErrorSink, IDisposable
         Assert.False(_cleaner.CleanNext());
         _time.AdvanceMs(20_000);
         Assert.True(_cleaner.CleanNext());
-        Assert.Equal(150, log.CleanedOffset);
+        Assert.Equal(150, log.Compaction.CleanedOffset);
     }
 
     [Fact]
@@ -81,7 +81,7 @@ public sealed class CleanerSelectionTests : IDiskErrorSink, IDisposable
         _directory.Dispose();
         _directory = Open();
         _directory.LoadLogs(_ => Compacted, threads: 1);
-        Assert.Equal(100, _directory.Logs[new TopicPartition("orders", 0)].CleanedOffset);
+        Assert.Equal(100, _directory.Logs[new TopicPartition("orders", 0)].Compaction.CleanedOffset);
     }
 
     [Fact]
@@ -92,11 +92,11 @@ public sealed class CleanerSelectionTests : IDiskErrorSink, IDisposable
         _directory.DeleteLog(new TopicPartition("orders", 0));
         var again = OpenLog("orders");
         Write(again, 200);
-        Assert.Equal(0, again.CleanedOffset);
+        Assert.Equal(0, again.Compaction.CleanedOffset);
         _directory.Dispose();
         _directory = Open();
         _directory.LoadLogs(_ => Compacted, threads: 1);
-        Assert.Equal(0, _directory.Logs[new TopicPartition("orders", 0)].CleanedOffset);
+        Assert.Equal(0, _directory.Logs[new TopicPartition("orders", 0)].Compaction.CleanedOffset);
     }
 
     [Fact]
@@ -115,7 +115,7 @@ public sealed class CleanerSelectionTests : IDiskErrorSink, IDisposable
         _directory.Dispose();
         _directory = Open();
         _directory.LoadLogs(_ => Compacted, threads: 1);
-        Assert.Equal((0, 200), (OpenLog("orders").CleanedOffset, OpenLog("orders").LogEndOffset));
+        Assert.Equal((0, 200), (OpenLog("orders").Compaction.CleanedOffset, OpenLog("orders").LogEndOffset));
     }
 
     [Fact]
@@ -183,7 +183,7 @@ public sealed class CleanerSelectionTests : IDiskErrorSink, IDisposable
         Assert.True(_cleaner.CleanNext());
         Assert.True(_cleaner.CleanNext());
         Assert.False(_cleaner.CleanNext());
-        Assert.Equal((0, 100), (damaged.CleanedOffset, healthy.CleanedOffset));
+        Assert.Equal((0, 100), (damaged.Compaction.CleanedOffset, healthy.Compaction.CleanedOffset));
         Assert.Null(damaged.Failure);
     }
 
@@ -209,7 +209,7 @@ public sealed class CleanerSelectionTests : IDiskErrorSink, IDisposable
         Assert.True(isCut);
         Write(log, 100);
         Assert.True(_cleaner.CleanNext());
-        Assert.Equal(150, log.CleanedOffset);
+        Assert.Equal(150, log.Compaction.CleanedOffset);
     }
 
     [Fact]
@@ -241,11 +241,11 @@ public sealed class CleanerSelectionTests : IDiskErrorSink, IDisposable
         full.Flush();
         _disk.FailIn(full.Folder);
         Assert.True(_cleaner.CleanNext());
-        Assert.Equal((10, 110), (full.CleanedOffset, other.CleanedOffset));
+        Assert.Equal((10, 110), (full.Compaction.CleanedOffset, other.Compaction.CleanedOffset));
         Assert.False(_cleaner.CleanNext());
         _disk.Fault = null;
         Assert.True(_cleaner.CleanNext());
-        Assert.Equal(310, full.CleanedOffset);
+        Assert.Equal(310, full.Compaction.CleanedOffset);
     }
 
     [Fact]
@@ -267,10 +267,10 @@ public sealed class CleanerSelectionTests : IDiskErrorSink, IDisposable
         };
         Assert.False(_cleaner.CleanNext());
         _disk.Fault = null;
-        Assert.Equal((0, null), (log.CleanedOffset, log.Failure));
+        Assert.Equal((0, null), (log.Compaction.CleanedOffset, log.Failure));
         Assert.Empty(_failed);
         Assert.True(_cleaner.CleanNext());
-        Assert.Equal(100, log.CleanedOffset);
+        Assert.Equal(100, log.Compaction.CleanedOffset);
     }
 
     [Fact]

@@ -284,9 +284,9 @@ public sealed class CompactionTests
             log.Log.Roll();
         }
         log.Clean();
-        Assert.Equal(4, log.Log.CleanedOffset);
+        Assert.Equal(4, log.Log.Compaction.CleanedOffset);
         log.Log.TruncateTo(3);
-        Assert.Equal(3, log.Log.CleanedOffset);
+        Assert.Equal(3, log.Log.Compaction.CleanedOffset);
     }
 
     [Fact]

@@ -286,7 +286,7 @@ public sealed class JournalCrashTests
             foreach (var (partition, log) in copy.Logs)
             {
                 var expected = _expected[partition.Partition].Records;
-                var intactEnd = log.Damage.FirstOrDefault()?.From ?? log.LogEndOffset;
+                var intactEnd = log.Repair.Damage.FirstOrDefault()?.From ?? log.LogEndOffset;
                 Assert.All(ReadRecords(log, intactEnd), record => Assert.Equal(expected[record.Key], record.Value));
             }
         }
@@ -301,7 +301,7 @@ public sealed class JournalCrashTests
                     continue;
                 }
 
-                Assert.Empty(log.Damage);
+                Assert.Empty(log.Repair.Damage);
                 Assert.InRange(log.LogEndOffset, expected.DurableEnd, expected.Records.Count);
                 var stored = ReadRecords(log, log.LogEndOffset);
                 Assert.All(stored, record => Assert.Equal(expected.Records[record.Key], record.Value));

@@ -216,7 +216,7 @@ public sealed class JournalTests : IDiskErrorSink, IDisposable
         using var restarted = Load(disk);
 
         var recovered = restarted.Logs[log.TopicPartition];
-        Assert.Equal([(1L, 2L)], recovered.Damage.Select(damage => (damage.From, damage.To)));
+        Assert.Equal([(1L, 2L)], recovered.Repair.Damage.Select(damage => (damage.From, damage.To)));
         Assert.Equal(3, recovered.LogEndOffset);
     }
 

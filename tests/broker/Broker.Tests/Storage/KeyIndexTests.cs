@@ -53,14 +53,14 @@ public sealed class KeyIndexTests
                     break;
                 case 13 when random.Next(3) == 0:
                     var truncationOffset = endOffsets[^random.Next(1, Math.Min(4, endOffsets.Count) + 1)];
-                    if (truncationOffset >= Math.Max(log.Log.CompactedOffset, log.Log.LogStartOffset))
+                    if (truncationOffset >= Math.Max(log.Log.Compaction.CompactedOffset, log.Log.LogStartOffset))
                     {
                         TruncateLog(truncationOffset);
                     }
 
                     break;
                 case 14 when random.Next(3) == 0:
-                    var cleaned = log.Log.Compaction.CleanedOffset;
+                    var cleaned = log.Log.Compaction.StoredCleanedOffset;
                     var recoveryPoint = log.Log.RecoveryPoint;
                     var start = log.Log.LogStartOffset;
                     log.Log.Dispose();
@@ -206,7 +206,7 @@ public sealed class KeyIndexTests
         }
 
         Assert.InRange(ListRunFiles(log).Sum(log.Fixture.Disk.FileLength), 1, 1000 * KeyEntry.Size);
-        Assert.InRange(log.Log.PurgedOffset, log.Log.LogEndOffset - 200, log.Log.LogEndOffset);
+        Assert.InRange(log.Log.Compaction.PurgedOffset, log.Log.LogEndOffset - 200, log.Log.LogEndOffset);
         Assert.Empty((await ReadAsync(log.Log, "0/0", 0)).Records);
         Assert.Single((await ReadAsync(log.Log, "kept", 0)).Records);
     }

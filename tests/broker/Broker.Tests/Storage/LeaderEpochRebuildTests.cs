@@ -43,9 +43,9 @@ public sealed class LeaderEpochRebuildTests
         using var log = Log.Open(LogFixture.Folder, fixture.Settings, fixture.Environment, recovery);
         log.DamageDetector.Scrub(new CleanerThrottle(fixture.Time, () => double.MaxValue, CancellationToken.None));
 
-        Assert.True(log.HasRebuiltEpochs);
+        Assert.True(log.Repair.HasRebuiltEpochs);
         Assert.Equal(starts.ToList(), log.LeaderEpochs.Starts.ToList());
-        var range = Assert.Single(log.Damage);
+        var range = Assert.Single(log.Repair.Damage);
         Assert.Equal((damaged, damaged + 1L), (range.From, range.To));
     }
 }

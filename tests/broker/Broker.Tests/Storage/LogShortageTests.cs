@@ -191,8 +191,8 @@ public sealed class LogShortageTests
             Assert.Equal(expected.HighWatermark, Log.HighWatermark);
             Assert.Equal(LogFixture.ReadAll(expected), LogFixture.ReadAll(Log));
             Assert.Equal(GetAbortMarkerOffsets(expected), GetAbortMarkerOffsets(Log));
-            Assert.False(Log.NeedsRepair);
-            Assert.False(Log.MayBeIncomplete);
+            Assert.False(Log.Repair.IsNeeded);
+            Assert.False(Log.Completeness.MayBeIncomplete);
         }
 
         private static IEnumerable<long> GetAbortMarkerOffsets(Log log) =>
@@ -245,8 +245,8 @@ public sealed class LogShortageTests
             _directory.Dispose();
             _disk.Crash(_random);
             _directory = LoadDirectory();
-            Assert.Equal(0, Log.ExpectedEndOffset);
-            Log.MarkComplete();
+            Assert.Equal(0, Log.Completeness.ExpectedEndOffset);
+            Log.Completeness.MarkComplete();
             Log.OnHighWatermark(_model.Log.HighWatermark);
         }
 

@@ -216,12 +216,12 @@ public sealed class ManyLogsTests : IDiskErrorSink
     }
 
     [Fact]
-    public void A_topic_recreated_by_an_earlier_version_does_not_get_its_former_id()
+    public void A_topic_recreated_by_Kafka_does_not_get_its_former_id()
     {
         var first = Load();
         CreateLog(first, Orders, Guid.NewGuid());
         first.DeleteLog(Orders);
-        // Earlier versions write the topic id only to the log's metadata file, not to the directory's topic id file.
+        // Kafka writes the topic id only to the log's metadata file, not to the directory's topic id file.
         var log = first.OpenLog(Orders, Settings);
         log.WriteTopicId(Guid.NewGuid());
         log.Append(Batches.Plain(1), 0);
@@ -321,7 +321,7 @@ public sealed class ManyLogsTests : IDiskErrorSink
         using var last = Load();
         Assert.Equal(appends, last.Logs[Orders].Recovery.SegmentsChecked);
         Assert.Equal(5 + appends, last.Logs[Orders].LogEndOffset);
-        Assert.True(last.Logs[Orders].MayBeIncomplete);
+        Assert.True(last.Logs[Orders].Completeness.MayBeIncomplete);
     }
 
     [Fact]
@@ -425,7 +425,7 @@ public sealed class ManyLogsTests : IDiskErrorSink
             var end = (int)(log?.LogEndOffset ?? 0);
             Assert.InRange(end, written.Flushed, written.Epochs.Count);
             // A missing log is acceptable: the broker creates a replacement and marks it as incomplete.
-            Assert.True(log is null || log.MayBeIncomplete || end == written.Epochs.Count);
+            Assert.True(log is null || log.Completeness.MayBeIncomplete || end == written.Epochs.Count);
             written.Epochs.RemoveRange(end, written.Epochs.Count - end);
             if (log is null || end == 0)
             {
@@ -435,7 +435,7 @@ public sealed class ManyLogsTests : IDiskErrorSink
             Assert.Equal(written.TopicId, log.TopicId);
             Assert.Equal(
                 written.Epochs, Enumerable.Range(0, end).Select(offset => log.LeaderEpochs.EpochOf(offset) ?? -1));
-            Assert.False(log.NeedsRepair);
+            Assert.False(log.Repair.IsNeeded);
         }
     }
 

@@ -22,7 +22,7 @@ public sealed class MissedTombstoneTests
         _source.Fixture.Reopen();
         Copy();
         Assert.Equal(["bob", "filler"], CompactedLog.StateOf(_copy.Read()).Keys);
-        Assert.Equal(_source.Log.PurgedOffset, _copy.Fixture.Reopen().PurgedOffset);
+        Assert.Equal(_source.Log.Compaction.PurgedOffset, _copy.Fixture.Reopen().Compaction.PurgedOffset);
     }
 
     [Fact]
@@ -81,7 +81,7 @@ public sealed class MissedTombstoneTests
         _source.Put("bob", null);
         PurgeTombstonesAndMarkers(copiedOffset: 1);
         Assert.Equal(["bob", "filler"], _source.Read().Select(record => record.Key));
-        Assert.Equal(1, _source.Log.PurgedOffset);
+        Assert.Equal(1, _source.Log.Compaction.PurgedOffset);
     }
 
     private void Copy() => new LogCopy(_source.Log, _copy.Log).Finish(1 << 20);

@@ -87,7 +87,7 @@ public sealed class OpenFileTests
         fixture.Disk.DeleteFile(path);
         Assert.Null(fixture.Log.Read(0, long.MaxValue, 1000, atLeastOneBatch: true, out var info));
         Assert.Equal(ErrorCode.CorruptMessage, info.Error);
-        Assert.True(fixture.Log.NeedsRepair);
+        Assert.True(fixture.Log.Repair.IsNeeded);
         Assert.False(fixture.Disk.FileExists(path));
     }
 

@@ -111,7 +111,7 @@ public sealed class SuspectCutTests
         using var log = Recover(fixture);
 
         Assert.Equal(endOffset, log.LogEndOffset);
-        Assert.Equal(badBatch, log.Recovery.SuspectCut?.Offset ?? Assert.Single(log.Damage).From);
+        Assert.Equal(badBatch, log.Recovery.SuspectCut?.Offset ?? Assert.Single(log.Repair.Damage).From);
     }
 
     private static LogFixture CreateSyncedLog(int seed)

@@ -95,7 +95,7 @@ internal sealed class SimulatedCluster
                 return $"broker {node.Id} does not serve";
             }
 
-            if (broker.Replicas.Logs.All.FirstOrDefault(log => log.NeedsRepair) is { } damaged)
+            if (broker.Replicas.Logs.All.FirstOrDefault(log => log.Repair.IsNeeded) is { } damaged)
             {
                 return $"{damaged.TopicPartition} is damaged on broker {node.Id}";
             }

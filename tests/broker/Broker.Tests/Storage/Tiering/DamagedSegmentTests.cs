@@ -31,7 +31,7 @@ public sealed class DamagedSegmentTests
             new TierContext(store, cache, fixture.Time, NullLogger.Instance), Guid.NewGuid(), 0, 0, fixture.Log,
             () => { }, CancellationToken.None);
         Assert.False(await tier.CopyNextAsync(fixture.Log, fixture.Log.LogEndOffset, CancellationToken.None));
-        Assert.True(fixture.Log.NeedsRepair);
+        Assert.True(fixture.Log.Repair.IsNeeded);
         Assert.Equal(0, tier.CopiedTo);
         Assert.Empty(store.Objects);
     }
