@@ -41,9 +41,7 @@ internal static class InitialVoters
     /// <summary>
     /// Derives the cluster id from the voters. Other clusters differ because directory ids are random.
     /// </summary>
-    /// <remarks>
-    /// Kafka's tools mistake an id that starts with a dash for an option, so such an id is hashed again.
-    /// </remarks>
+    /// <remarks>Kafka's tools mistake an id that starts with a dash for an option, so it is hashed again.</remarks>
     public static string DeriveClusterId(IReadOnlyList<HandshakeResponse> initialVoters)
     {
         var hash = Encoding.UTF8.GetBytes(

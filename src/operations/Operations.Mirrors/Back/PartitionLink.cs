@@ -2,6 +2,7 @@ using System.Runtime.CompilerServices;
 using Milena.Client;
 using Milena.Model;
 using Milena.Protocol;
+using Milena.Protocol.Migrations;
 using Milena.Wire;
 
 namespace Milena.Operations.Mirrors.Back;
@@ -17,6 +18,10 @@ internal readonly record struct StoredBatch(
     public ControlRecordType? Outcome =>
         Header.IsControl && EndTransactionMarker.TryRead(Bytes.Span, out var marker) ? marker.Type : null;
 }
+
+/// <summary>A complete record batch to write.</summary>
+/// <param name="OriginalCrc">See <see cref="FailbackReplay"/>.</param>
+internal readonly record struct OutgoingBatch(byte[] Bytes, uint OriginalCrc = FailbackReplay.NoCrc);
 
 /// <summary>
 /// Reads and writes whole batches at the leader of one partition. It never retries; after a leader change, the caller
@@ -34,8 +39,9 @@ internal sealed class PartitionLink(MilenaClient client, TopicDescription topic,
 
     private static readonly TimeSpan StoredRecordsWait = TimeSpan.FromSeconds(30);
 
-    /// <summary>Cached, because asking another broker's connection costs an exception.</summary>
+    // Cached, because asking for an API that the broker lacks costs an exception.
     private bool? _isMilena;
+    private bool? _isRelease05;
 
     public ClusterLink Cluster => client.Cluster;
 
@@ -142,26 +148,33 @@ internal sealed class PartitionLink(MilenaClient client, TopicDescription topic,
     /// refused.
     /// </returns>
     public async Task<List<Task<long>>> ProduceAsync(
-        IEnumerable<byte[]> batches, string? transactionalId, bool hasEpochs, CancellationToken cancellation)
+        IEnumerable<OutgoingBatch> batches, string? transactionalId, bool hasEpochs, CancellationToken cancellation)
     {
         var connection = await Cluster.ConnectAsync(Leader, ConnectionUse.Calls, cancellation, connectionSet);
         var maxVersion = transactionalId is null || hasEpochs ? short.MaxValue : LastProduceWithoutEpochs;
         return [.. batches.Select(SendBatchAsync)];
 
-        Task<long> SendBatchAsync(byte[] batch)
+        Task<long> SendBatchAsync(OutgoingBatch batch)
         {
-            if (!IsMilena(connection))
+            RecordBatchHeader.SetLeaderEpoch(batch.Bytes, RecordBatchHeader.None);
+            _isRelease05 ??= Release05Peers.IsBroker(key => Serves(connection, key));
+            if (_isRelease05.Value)
             {
-                // The field holds the original CRC (see FailbackReplay), which other brokers do not expect.
-                RecordBatchHeader.SetLeaderEpoch(batch, RecordBatchHeader.None);
+                Release05Replay.WriteOriginalCrc(batch.Bytes, batch.OriginalCrc);
             }
 
             return IsConditionalOnly ? RestoreBatchAsync(connection, batch, cancellation) : ProduceBatchAsync(batch);
         }
 
-        async Task<long> ProduceBatchAsync(byte[] batch)
+        async Task<long> ProduceBatchAsync(OutgoingBatch batch)
         {
-            RecordBatchHeader.SetBaseOffset(batch, 0);
+            RecordBatchHeader.SetBaseOffset(batch.Bytes, 0);
+            var data = new ProduceRequest.PartitionProduceData
+            {
+                Index = partition,
+                Records = new(batch.Bytes),
+                OriginalCrc = batch.OriginalCrc,
+            };
             var request = new ProduceRequest
             {
                 TransactionalId = transactionalId,
@@ -173,7 +186,7 @@ internal sealed class PartitionLink(MilenaClient client, TopicDescription topic,
                         {
                             Name = topic.Name,
                             TopicId = topic.Id,
-                            PartitionData = [new() { Index = partition, Records = new(batch) }],
+                            PartitionData = [data],
                         },
                     ],
             };
@@ -210,27 +223,28 @@ internal sealed class PartitionLink(MilenaClient client, TopicDescription topic,
         for (var offset = from; offset < end; offset += MaxOffsetsPerBatch)
         {
             var count = (int)Math.Min(end - offset, MaxOffsetsPerBatch);
-            await RestoreBatchAsync(connection, EmptyBatch.Create(offset, count, RecordBatchHeader.None), cancellation);
+            var batch = new OutgoingBatch(EmptyBatch.Create(offset, count, RecordBatchHeader.None));
+            await RestoreBatchAsync(connection, batch, cancellation);
         }
     }
 
-    private bool IsMilena(IBrokerConnection connection)
+    private static bool Serves(IBrokerConnection connection, ApiKey key)
     {
         try
         {
-            _isMilena ??= connection.VersionOf(ApiKey.PauseCommits) >= 0;
+            return connection.VersionOf(key) >= 0;
         }
         catch (NotSupportedException)
         {
             // This is how a connection says that its broker lacks an API.
-            _isMilena = false;
+            return false;
         }
-
-        return _isMilena.Value;
     }
 
+    private bool IsMilena(IBrokerConnection connection) => _isMilena ??= Serves(connection, ApiKey.PauseCommits);
+
     private async Task<long> RestoreBatchAsync(
-        IBrokerConnection connection, byte[] batch, CancellationToken cancellation)
+        IBrokerConnection connection, OutgoingBatch batch, CancellationToken cancellation)
     {
         var timeout = Cluster.Options.RequestTimeout;
         var request = new RestoreRecordsRequest
@@ -238,7 +252,8 @@ internal sealed class PartitionLink(MilenaClient client, TopicDescription topic,
             TimeoutMs = (int)timeout.TotalMilliseconds,
             TopicId = topic.Id,
             PartitionIndex = partition,
-            Records = new(batch),
+            Records = new(batch.Bytes),
+            OriginalCrc = batch.OriginalCrc,
         };
         using var response =
             await connection.AskAsync<RestoreRecordsResponse>(ApiKey.RestoreRecords, request, timeout, cancellation);
@@ -250,7 +265,7 @@ internal sealed class PartitionLink(MilenaClient client, TopicDescription topic,
             reason = $"Its topic {cause}, so the mirror's user needs AlterConfigs on it, besides Write.";
         }
 
-        if (error != ErrorCode.None || RecordBatchHeader.TryRead(batch, out var header) != ErrorCode.None)
+        if (error != ErrorCode.None || RecordBatchHeader.TryRead(batch.Bytes, out var header) != ErrorCode.None)
         {
             throw new ClientException(error, $"The source rejects a batch: {error}. {reason}".TrimEnd());
         }

@@ -87,7 +87,7 @@ public sealed class FailbackTests(TwoClusters clusters) : IAsyncLifetime
         {
             var link = new PartitionLink(
                 client, await client.Admin.DescribeTopicAsync(Name), partition: 0, connectionSet: -1);
-            var batch = Batches.Idempotent(1_000_000, epoch: 0, sequence);
+            var batch = new OutgoingBatch(Batches.Idempotent(1_000_000, epoch: 0, sequence));
             var responses = await link.ProduceAsync([batch], transactionalId: null, hasEpochs: false, Wait.Token());
             return await responses[0];
         }
