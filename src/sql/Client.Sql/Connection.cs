@@ -37,9 +37,6 @@ internal sealed class Connection(HttpClient http, bool isOwned) : IDisposable
     /// </summary>
     public long LastCommand => Interlocked.Read(ref _lastCommand);
 
-    /// <summary>Whether the server has confirmed that it takes PostgreSQL's dialect.</summary>
-    public bool HasPostgresDialect { get; set; }
-
     /// <summary>Caches the column descriptions of the streams and tables that this client has inserted into.</summary>
     public ConcurrentDictionary<string, JsonElement> ColumnsBySource { get; } = new();
 

@@ -1,5 +1,4 @@
 using System.Collections.Immutable;
-using System.Net;
 using System.Runtime.CompilerServices;
 using System.Text;
 using System.Text.Json;
@@ -66,8 +65,8 @@ public sealed class SqlClient : IDisposable
     /// A client whose queries and statements are in this dialect. It shares this client's connection and lifetime.
     /// </summary>
     /// <remarks>
-    /// In PostgreSQL's dialect, each call is a session and a transaction of its own. A server without that dialect
-    /// makes the call fail before it runs anything.
+    /// In PostgreSQL's dialect, each call is a session and a transaction of its own. ksqlDB refuses such a call
+    /// before it runs anything.
     /// </remarks>
     public SqlClient WithDialect(SqlDialect dialect)
     {
@@ -111,7 +110,7 @@ public sealed class SqlClient : IDisposable
     /// As <see cref="OpenQueryAsync"/>, but <c>EMIT CHANGES</c> also returns the rows that are deleted from a table,
     /// with <see cref="SqlRow.IsDeleted"/>. Select the key columns to tell which they are.
     /// </summary>
-    /// <exception cref="SqlClientException">The server is ksqlDB, or Milena up to 0.4.0.</exception>
+    /// <exception cref="SqlClientException">The server is ksqlDB.</exception>
     public Task<SqlQuery> OpenChangesAsync(SqlStatement sql, CancellationToken cancellation = default) =>
         StartQueryAsync(sql, Connection.Changes, cancellation);
 
@@ -153,7 +152,7 @@ public sealed class SqlClient : IDisposable
     /// </returns>
     public async Task<IReadOnlyList<SqlResult>> ExecuteAsync(SqlStatement sql, CancellationToken cancellation = default)
     {
-        await CheckDialectAsync(sql, cancellation);
+        CheckValues(sql);
         var request = Json.Write(writer =>
         {
             writer.WriteString("ksql", sql.ToString());
@@ -263,33 +262,15 @@ public sealed class SqlClient : IDisposable
 
     private async Task<SqlQuery> StartQueryAsync(SqlStatement sql, string mediaType, CancellationToken cancellation)
     {
-        await CheckDialectAsync(sql, cancellation);
+        CheckValues(sql);
         return await SqlQuery.OpenAsync(_connection, BuildQueryRequest(sql), mediaType, cancellation);
     }
 
-    /// <summary>Milena up to 0.4.0 ignores the property, and would run the statement with ksqlDB's meaning.</summary>
-    private async Task CheckDialectAsync(SqlStatement sql, CancellationToken cancellation)
+    private void CheckValues(SqlStatement sql)
     {
-        if (Dialect != SqlDialect.Postgres)
+        if (Dialect == SqlDialect.Postgres)
         {
-            return;
-        }
-
-        sql.CheckValuesAreSafeInPostgres();
-        if (_connection.HasPostgresDialect)
-        {
-            return;
-        }
-
-        try
-        {
-            await CheckPropertyAsync(DialectProperty, cancellation);
-            _connection.HasPostgresDialect = true;
-        }
-        catch (SqlClientException e) when (e.ErrorCode / 100 == (int)HttpStatusCode.BadRequest)
-        {
-            throw new SqlClientException(
-                e.ErrorCode, "The server does not take PostgreSQL's dialect over HTTP. Milena does after 0.4.0.");
+            sql.CheckValuesAreSafeInPostgres();
         }
     }
 

@@ -6,6 +6,6 @@ public enum SqlDialect
     /// <summary>ksqlDB's dialect, which every server takes.</summary>
     Ksql,
 
-    /// <summary>PostgreSQL's dialect, as in psql. Milena takes it after 0.4.0.</summary>
+    /// <summary>PostgreSQL's dialect, as in psql. Only Milena takes it.</summary>
     Postgres,
 }

@@ -107,7 +107,7 @@ public sealed class SqlQuery : IAsyncEnumerable<SqlRow>, IAsyncDisposable
         {
             if (mediaType == Connection.Changes && response.Content.Headers.ContentType?.MediaType != mediaType)
             {
-                throw new SqlClientException(0, "The server does not report deleted rows. Milena does after 0.4.0.");
+                throw new SqlClientException(0, "The server does not report deleted rows. Only Milena does.");
             }
 
             if (await lines.ReadAsync(cancellation) is not { } line)

@@ -4,7 +4,6 @@ using Milena.Data.Modules;
 using Milena.Host.Configuration;
 using Milena.Host.Modules;
 using Milena.Host.Remote;
-using Milena.Metadata.Releases;
 using Milena.Model;
 using Milena.Sql.Server;
 using Milena.Sql.Server.Postgres;
@@ -134,15 +133,10 @@ internal sealed class SqlService(
         FindCoordinatorProblem = Node.FindCoordinatorProblem,
         ObserveTopicSettings = ObserveTopicSettings,
         ReportsTopicSettings = Node.OwnBroker is not null,
-        RequireRelease = (level, use) => Node.OwnBroker?.RequireRelease(level, use),
-        FindBrokerBelow = FindBrokerBelow,
         NodeName = $"node{Node.Cluster.NodeId}",
         StateDirectory = options.StateDirectory ?? Path.Combine(Node.Configuration.FirstDirectory, "sql-state"),
         OpenDisk = createDisk?.Invoke().Open,
     };
-
-    private int? FindBrokerBelow(short level) =>
-        Node.OwnBroker is { } broker ? ReleaseFeatures.FindBrokerBelow(broker.Metadata.Current, level)?.Id : null;
 
     /// <param name="changed">
     /// Called with the name of the changed topic, or with null if a broker's settings changed.

@@ -166,18 +166,6 @@ public sealed record SqlOptions
     public bool ReportsTopicSettings { get; init; }
 
     /// <summary>
-    /// Called with one of <see cref="Model.ReleaseLevels"/> and a description, for each stored statement at which the
-    /// nodes of earlier releases would halt. Must return quickly.
-    /// </summary>
-    public Action<short, string> RequireRelease { get; init; } = (_, _) => { };
-
-    /// <summary>
-    /// Given one of <see cref="Model.ReleaseLevels"/>, returns the id of a registered broker of an earlier release;
-    /// null if none is known.
-    /// </summary>
-    public Func<short, int?> FindBrokerBelow { get; init; } = _ => null;
-
-    /// <summary>
     /// Given a consumer group, returns the reason why the cluster currently cannot report its members; null if there is
     /// no problem.
     /// </summary>

@@ -3,7 +3,6 @@ using Milena.Sql.Parsing;
 using Milena.Sql.Postgres;
 using Milena.Sql.Postgres.Catalogs;
 using Milena.Sql.Postgres.Definitions;
-using Milena.Sql.Server.Commands;
 using Milena.Sql.Server.Running;
 
 namespace Milena.Sql.Server.Postgres.Definitions;
@@ -149,16 +148,7 @@ internal sealed class CatalogDraft(SqlNode node, UserPermissions rights)
         }
 
         ThrowIfConflicting();
-        if (FindPlainDrop() is { } drop)
-        {
-            var outcome = await node.SubmitAsync(drop, new Dictionary<string, string>(), rights, cancellation);
-            await ThrowIfFailedAsync(outcome, cancellation);
-        }
-        else
-        {
-            await node.EditAsync((_, _) => _edits, rights, cancellation);
-        }
-
+        await node.EditAsync((_, _) => _edits, rights, cancellation);
         await DiscardAsync();
     }
 
@@ -178,20 +168,6 @@ internal sealed class CatalogDraft(SqlNode node, UserPermissions rights)
 
     private static SqlException CreateLostError(string staged) =>
         Catalog.CreateConflictError(StagedNames.GetFinalName(staged));
-
-    private async Task ThrowIfFailedAsync(Outcome outcome, CancellationToken cancellation)
-    {
-        if (outcome.Status == Outcome.Queued)
-        {
-            await node.CatchUpAsync(cancellation);
-            outcome = node.Outcomes[outcome.CommandId];
-        }
-
-        if (outcome.Status == Outcome.Error)
-        {
-            throw SqlError.Of(SqlError.SerializationFailure, rights.Conceal(outcome.Message, node.Engine.Catalog));
-        }
-    }
 
     private void ApplyEditsTo(Catalog committed)
     {
@@ -221,24 +197,5 @@ internal sealed class CatalogDraft(SqlNode node, UserPermissions rights)
             where name != query.Sink.Name && (StagedNames.IsStaged(name) || committed.HasRelation(query.Sink.Name))
             select name;
         return [.. views];
-    }
-
-    /// <summary>Finds the statement for a single drop, which the nodes of 0.4.0 can apply too.</summary>
-    private DropSource? FindPlainDrop()
-    {
-        var committed = node.Engine.Catalog;
-        if (_edits is not [RemoveRelation remove]
-            || committed.Sources.GetValueOrDefault(remove.Name) is not { IsRenamed: false } source
-            || committed.DerivedFrom(remove.Name).Count > 0)
-        {
-            return null;
-        }
-
-        var kind = source.IsTable ? "TABLE" : "STREAM";
-        var name = source.Name.Replace("`", "``", StringComparison.Ordinal);
-        return new DropSource(source.Name, source.IsTable, IfExists: false, remove.DeletesTopic)
-        {
-            Text = remove.DeletesTopic ? $"DROP {kind} `{name}` DELETE TOPIC" : $"DROP {kind} `{name}`",
-        };
     }
 }

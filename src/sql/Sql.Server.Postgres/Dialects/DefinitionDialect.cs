@@ -1,4 +1,3 @@
-using Milena.Model;
 using Milena.Sql.Execution;
 using Milena.Sql.Formats;
 using Milena.Sql.Parsing;
@@ -150,12 +149,6 @@ internal sealed class DefinitionDialect(ClientSession session)
 
         if (overHttp is CreateAs create && RunsOnKsqlPlanner(create))
         {
-            if (session.Node.Options.FindBrokerBelow(ReleaseLevels.Release05) is { } broker)
-            {
-                var wait = $"node {broker} runs a release before 0.5.0, and would wait at a table in PostgreSQL's";
-                return new(overHttp, DialectNotices.DescribeKsql(wait));
-            }
-
             postgres = WithInheritedFormats(postgres, _engine.Find(create.Query.From.Name));
         }
 

@@ -35,8 +35,8 @@ internal sealed record Command(
     /// in the <see cref="SavedPlan"/>.
     /// </summary>
     /// <remarks>
-    /// Older nodes skip a statement that they cannot parse. They can parse the placeholder, so they go on to read the
-    /// plan, find an unknown kind, and wait there instead of skipping the command.
+    /// A node skips a statement that it cannot parse, but waits at a plan that it does not know. Every node can parse
+    /// the placeholder, and so goes on to read the plan.
     /// </remarks>
     public static string PlaceholderFor(Source view) => PlaceholderFor(view.Name);
 

@@ -46,8 +46,6 @@ internal sealed partial class ClusterHost(
 
     public ISchemaRegistry Schemas => schemas;
 
-    public bool HasNodesWithoutEncodings => options.FindBrokerBelow(ReleaseLevels.Release05) is not null;
-
     public TopicWriters Writers => _writers;
 
     /// <summary>The persistent queries on this node, by query ID.</summary>

@@ -108,7 +108,7 @@ internal sealed record LagReport(
     [property: JsonPropertyName("ksqlHost")] string? Host,
     [property: JsonPropertyName("hostStoreLags")] StoreLags? Lags)
 {
-    /// <summary>The ids of queries that have just failed. Nodes of release 0.4.0 ignore the member.</summary>
+    /// <summary>The ids of queries that have just failed.</summary>
     [JsonPropertyName("failedQueries")]
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
     public IReadOnlyList<string>? FailedQueries { get; init; }

@@ -1,7 +1,6 @@
 using Milena.Platform;
 using Milena.Sql.Execution;
 using Milena.Sql.Parsing;
-using Milena.Sql.Server.Commands;
 
 namespace Milena.Sql.Server.Running;
 
@@ -61,19 +60,6 @@ internal static class Messages
 
         return $"Records go round in a loop, {string.Join(" -> ", loop)}, until a WHERE stops them. "
             + $"If none does, the topics grow without an end: TERMINATE {insert.Id};";
-    }
-
-    /// <summary>Adds a line to the warnings if a node of an earlier release cannot apply the change.</summary>
-    public static string? AddReleaseWarning(string? warnings, Change change, SqlOptions options)
-    {
-        if (SavedPlan.FindRequiredRelease(change) is not { } level || options.FindBrokerBelow(level) is not { } broker)
-        {
-            return warnings;
-        }
-
-        var warning = $"Node {broker} runs a release before 0.{level}.0. Such a node waits at this statement, and "
-            + "applies no later SQL statements until it is upgraded.";
-        return $"{warnings}\n{warning}".TrimStart();
     }
 
     /// <summary>The message for a statement that had nothing to change.</summary>

@@ -138,11 +138,6 @@ internal sealed partial class StatementApplier(
                 return new Outcome(id, record.Offset, Outcome.Success, Messages.DescribeNoChange(statement, before));
             }
 
-            if (SavedPlan.FindRequiredRelease(change) is { } release)
-            {
-                options.RequireRelease(release, $"the SQL statement at offset {record.Offset}");
-            }
-
             var usedTopic = change switch
             {
                 AddSource add => add.Source.Topic,

@@ -76,7 +76,8 @@ internal sealed class StatementSubmitter(
             queriesStopped = Task.WhenAll(host.StopTasks.Except(earlierStopTasks));
             await deleting.WaitAsync(cancellation);
             var outcome = commands.GetOutcome(number);
-            var warning = await FindWarningsAsync(change, before, cancellation);
+            var warning = await TableRetention.AddWarningsAsync(
+                Messages.FindWarning(change, before), client.Admin, change, cancellation);
             return outcome with { Warning = warning is null ? null : rights.Conceal(warning, before) };
         }
         catch (SqlException e) when (statement is DropSource)
@@ -87,11 +88,7 @@ internal sealed class StatementSubmitter(
         finally
         {
             _submitLock.Release();
-            // Wait for the queries that this statement stopped, so that they do not process records the client writes
-            // next. A timeout is ignored, because the statement has already been applied.
-            await queriesStopped.WaitAsync(options.ResponseTimeout, cancellation)
-                .ConfigureAwait(
-                    ConfigureAwaitOptions.SuppressThrowing | ConfigureAwaitOptions.ContinueOnCapturedContext);
+            await WaitUntilStoppedAsync(queriesStopped, cancellation);
         }
     }
 
@@ -110,6 +107,7 @@ internal sealed class StatementSubmitter(
         }
 
         Task<Outcome> applying;
+        Task queriesStopped;
         await _submitLock.WaitAsync(cancellation);
         try
         {
@@ -121,10 +119,12 @@ internal sealed class StatementSubmitter(
                 return;
             }
 
+            var earlierStopTasks = host.StopTasks;
             var number = await commands.WriteEditsAsync(change);
             applying = deletions.StartAfterEdits(change, before, number);
             await ((Task)applying).WaitAsync(options.ResponseTimeout, cancellation)
                 .ConfigureAwait(ServiceThreads.SuppressThrowing);
+            queriesStopped = Task.WhenAll(host.StopTasks.Except(earlierStopTasks));
         }
         finally
         {
@@ -137,6 +137,8 @@ internal sealed class StatementSubmitter(
         {
             throw SqlError.Of(SqlError.SerializationFailure, rights.Conceal(outcome.Message, engine.Catalog));
         }
+
+        await WaitUntilStoppedAsync(queriesStopped, cancellation);
     }
 
     private static SqlException CreateUnsupportedError(Statement statement)
@@ -161,10 +163,9 @@ internal sealed class StatementSubmitter(
         };
     }
 
-    /// <returns>One warning on each line; null for none.</returns>
-    private async Task<string?> FindWarningsAsync(Change change, Catalog before, CancellationToken cancellation)
-    {
-        var warning = Messages.AddReleaseWarning(Messages.FindWarning(change, before), change, options);
-        return await TableRetention.AddWarningsAsync(warning, client.Admin, change, cancellation);
-    }
+    /// <summary>Keeps the queries that a statement has stopped from processing what its client writes next.</summary>
+    /// <remarks>A timeout is ignored, because the statement has already been applied.</remarks>
+    private async Task WaitUntilStoppedAsync(Task queriesStopped, CancellationToken cancellation) =>
+        await queriesStopped.WaitAsync(options.ResponseTimeout, cancellation)
+            .ConfigureAwait(ServiceThreads.SuppressThrowing);
 }

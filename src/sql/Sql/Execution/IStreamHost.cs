@@ -11,9 +11,6 @@ internal interface IStreamHost
     /// <returns>The topic's partition count, or null if the topic does not exist.</returns>
     int? PartitionsOf(string topic);
 
-    /// <summary>Whether the cluster has nodes that would wait at a source with encodings.</summary>
-    bool HasNodesWithoutEncodings => false;
-
     /// <returns>An empty sample if the topic does not exist.</returns>
     TopicSample SampleTopic(string topic) => TopicSample.Empty;
 

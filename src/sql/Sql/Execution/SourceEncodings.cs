@@ -105,14 +105,6 @@ internal sealed class SourceEncodings(Source source, Source? replaced, SourcePro
 
         var encodings = kept.Concat(guessed).ToDictionary();
         var property = $"{part.Property}='{Encodings.Format(encodings)}'";
-        if (host.HasNodesWithoutEncodings)
-        {
-            _warnings.Add(
-                $"{source.Name} misreads the records of {source.Topic}, which seem to need {property}. Nodes of "
-                    + "release 0.4.0 would wait at that. Upgrade them, and then create it again.");
-            return kept;
-        }
-
         _warnings.Add(
             $"The records of {source.Topic} do not state units and scales, so {source.Name} assumes {property}. "
                 + CapturedTableHint);

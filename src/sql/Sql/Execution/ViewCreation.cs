@@ -66,7 +66,7 @@ internal sealed class ViewCreation(Catalog catalog, SqlSettings settings, IStrea
         return new AddQuery(null, QueryPlanner.SelectStar, sink, CreatesSink: true, OrReplace: false, settings)
         {
             View = new SavedView(
-                WithNeededBindings(create.Query),
+                AddBindings(create.Query),
                 options.Grace,
                 options.MovesKeys,
                 partitions,
@@ -138,21 +138,8 @@ internal sealed class ViewCreation(Catalog catalog, SqlSettings settings, IStrea
         return create.Query.IsPostgres ? new SqlException(error.Message + IPostgresViews.Hint + TableJoinHint) : error;
     }
 
-    /// <summary>Saves no bindings that the names say anyway, so that the nodes of 0.4.0 can run the view.</summary>
-    private ViewQuery WithNeededBindings(ViewQuery query)
-    {
-        if (!query.IsPostgres)
-        {
-            return query;
-        }
-
-        var bindings = query.Bindings ?? catalog.Postgres!.Bind(query, catalog);
-        return query with { Bindings = bindings.All(IsImplied) ? null : bindings };
-
-        bool IsImplied(NameBinding binding) => binding.Target.Equals(binding.Name, StringComparison.OrdinalIgnoreCase)
-            && catalog.Sources.ContainsKey(binding.Target)
-            && catalog is { Schemas.IsEmpty: true, MovedTopics.IsEmpty: true };
-    }
+    private ViewQuery AddBindings(ViewQuery query) =>
+        query.IsPostgres ? query with { Bindings = query.Bindings ?? catalog.Postgres!.Bind(query, catalog) } : query;
 
     private void ValidateSink(Source sink, bool isMaterializedView)
     {

@@ -116,22 +116,19 @@ public sealed class CapturedStatementTests(BrokerFixture broker) : IClassFixture
             (await sql.Client.Admin.DescribeConfigsAsync(ConfigResource.Topic("rights")))["cleanup.policy"].Value;
     }
 
-    [Theory]
-    [InlineData("ordinary", false, null)]
-    [InlineData("shop.public.upgrading", true, "Upgrade them")]
-    public async Task A_plan_stays_readable_for_older_nodes(string topic, bool hasOlderNodes, string? warning)
+    [Fact]
+    public async Task A_stream_over_an_ordinary_topic_gets_no_encodings()
     {
-        var options = SqlInTest.Defaults with { FindBrokerBelow = _ => hasOlderNodes ? 1 : null };
-        await using var sql = await SqlInTest.StartAsync(broker, $"older_{hasOlderNodes}_", options);
-        await broker.Client.Admin.CreateTopicAsync(topic, 1);
-        await SendAsync(topic, CreateKey(1), Micros);
+        const string Topic = "ordinary";
+        await using var sql = await SqlInTest.StartAsync(broker, "ordinary_");
+        await broker.Client.Admin.CreateTopicAsync(Topic, 1);
+        await SendAsync(Topic, CreateKey(1), Micros);
 
         var created = await new SqlConnection(sql.ListenForPostgres())
-            .RunAsync($"CREATE STREAM s (began TIMESTAMP) WITH (KAFKA_TOPIC='{topic}', VALUE_FORMAT='JSON')");
+            .RunAsync($"CREATE STREAM s (began TIMESTAMP) WITH (KAFKA_TOPIC='{Topic}', VALUE_FORMAT='JSON')");
 
         Assert.Null((await sql.NodeAsync()).Engine.Find("S").ValueSchema.Encodings);
-        Assert.Equal(warning is null ? 0 : 1, created.Warnings.Count);
-        Assert.All(created.Warnings, line => Assert.Contains(warning!, line, StringComparison.Ordinal));
+        Assert.Empty(created.Warnings);
     }
 
     [Fact]

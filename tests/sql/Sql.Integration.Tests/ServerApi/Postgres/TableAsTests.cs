@@ -19,7 +19,6 @@ public sealed class TableAsTests(BrokerFixture broker) : IClassFixture<BrokerFix
     private readonly string _prefix = $"t{Guid.NewGuid():N}_";
     private SqlInTest _sql = null!;
     private NpgsqlConnection _connection = null!;
-    private int? _earlierBroker;
 
     public async Task InitializeAsync()
     {
@@ -27,7 +26,7 @@ public sealed class TableAsTests(BrokerFixture broker) : IClassFixture<BrokerFix
         {
             ["ksql.output.topic.name.prefix"] = _prefix,
         };
-        var options = SqlInTest.Defaults with { Settings = settings, FindBrokerBelow = _ => _earlierBroker };
+        var options = SqlInTest.Defaults with { Settings = settings };
         _sql = await SqlInTest.StartAsync(broker, _prefix, options);
         _connection = new NpgsqlConnection(
             $"Host=127.0.0.1;Port={_sql.ListenForPostgres()};Username=alice;Pooling=false;Timeout=180;"
@@ -146,19 +145,6 @@ public sealed class TableAsTests(BrokerFixture broker) : IClassFixture<BrokerFix
         Assert.Equal(["GIFTS", "READER"], node.Engine.Catalog.Sources.Keys.Order(StringComparer.Ordinal));
         Assert.Contains($"The topic {_prefix}X of X stays.", _notices);
         Assert.Contains($"The topic {_prefix}Y of Y stays.", _notices);
-    }
-
-    [Fact]
-    public async Task During_an_upgrade_a_table_keeps_the_dialect_that_earlier_nodes_run_or_warns()
-    {
-        _earlierBroker = 2;
-
-        await RunAsync("CREATE TABLE x AS SELECT k, count(*) FROM gifts GROUP BY k");
-
-        Assert.False((await _sql.NodeAsync()).Engine.Find("X").IsMaintained);
-        Assert.Contains("ksqlDB's dialect, because node 2 runs a release", _notices[^1], StringComparison.Ordinal);
-        await RunAsync("CREATE TABLE y AS SELECT n::text FROM gifts");
-        Assert.Single(_notices, notice => notice.StartsWith("Node 2 runs a release", StringComparison.Ordinal));
     }
 
     /// <summary>Runs one statement from each line.</summary>
