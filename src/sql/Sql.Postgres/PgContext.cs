@@ -32,9 +32,6 @@ internal interface IPgSession
 
     PgStyles Styles => PgStyles.Default;
 
-    /// <inheritdoc cref="ViewQuery.HasRelease04Semantics"/>
-    bool HasRelease04Semantics => false;
-
     /// <summary>The text of the running statement, possibly truncated.</summary>
     string Query => "";
 

@@ -73,9 +73,9 @@ internal sealed class PgDialect(PgContext context) : IDialect
         return (_casts.CastToKey(left, commonType), _casts.CastToKey(right, commonType));
     }
 
-    public Func<object, object?>? FindKeyConversion(SqlType type) => JsonbEquality.FindConversion(type, context);
+    public Func<object, object?>? FindKeyConversion(SqlType type) => JsonbEquality.FindConversion(type);
 
-    public SortKeyConversion? FindSortKeyConversion(SqlType type) => JsonbOrder.FindConversion(type, context);
+    public SortKeyConversion? FindSortKeyConversion(SqlType type) => JsonbOrder.FindConversion(type);
 
     public SqlType RecordTypeOf(SqlType type)
     {

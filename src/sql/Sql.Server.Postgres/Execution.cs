@@ -54,7 +54,10 @@ internal sealed class Execution(
             LockTables locks => await LockTablesAsync(locks, cancellation),
             ViewCommand command => await ChangeViewAsync(command, cancellation),
             Define define => await SubmitDefinitionAsync(define, cancellation),
-            var other => await ChangeSessionAsync(other, cancellation),
+            SetValues or ResetAll or DiscardAll or Begin or Finish or Savepoint or Release or RollbackTo or Close
+                or Prepare or Deallocate => await ChangeSessionAsync(portal.Statement, cancellation),
+            Pull or Push or Show or ExplainPlan or Execute =>
+                throw new InvalidOperationException("The portal of a statement with rows has none."),
         };
     }
 

@@ -3,7 +3,7 @@ using Milena.Sql.Parsing;
 namespace Milena.Sql.Server.Postgres;
 
 /// <summary>A parsed statement from a PostgreSQL client.</summary>
-internal abstract record PgStatement
+internal closed record PgStatement
 {
     /// <summary>
     /// The statement's text, truncated if long. It is shown by <c>current_query()</c> and the catalog.

@@ -39,17 +39,25 @@ public sealed class StateNameTests : IDisposable
     public async Task State_in_the_folders_of_earlier_releases_is_loaded(string application, string store)
     {
         SaveAsEarlierRelease(application, store);
+        UnescapedStateFolders.Rename(_folder, application, [store]);
+        UnescapedStateFolders.Rename(_folder, application, [store]);
+
+        Assert.Empty(PortableNames.FindProblems(_folder));
         Assert.Equal("earlier", await TakeAsync(application, store));
     }
 
     [Fact]
-    public void Deleting_an_application_includes_its_folder_of_an_earlier_release_and_spares_other_spellings()
+    public async Task A_folder_of_an_earlier_release_replaces_no_newer_state_and_is_left_to_its_own_spelling()
     {
         SaveAsEarlierRelease("SHOP", "counts");
-        new StateFolder(_folder, "Shop").DeleteAll();
+        UnescapedStateFolders.Rename(_folder, "Shop", ["counts"]);
+        Assert.Equal("SHOP.state", Path.GetFileName(Assert.Single(Directory.GetDirectories(_folder))));
+
+        new StateFolder(_folder, "SHOP").Save(new TextStore("counts") { Text = "newer" }, Partition, Position);
+        UnescapedStateFolders.Rename(_folder, "SHOP", ["counts"]);
+
         Assert.Single(Directory.GetDirectories(_folder));
-        new StateFolder(_folder, "SHOP").DeleteAll();
-        Assert.Empty(Directory.GetDirectories(_folder));
+        Assert.Equal("newer", await TakeAsync("SHOP", "counts"));
     }
 
     [Fact]

@@ -60,7 +60,7 @@ internal sealed partial class PgCompiler
     public Compiled CastToKey(Compiled value, SqlType type)
     {
         value = CastTo(value, type);
-        return JsonbEquality.FindConversion(type, context) is { } toKey ? CreateStrictCall(type, value, toKey) : value;
+        return JsonbEquality.FindConversion(type) is { } toKey ? CreateStrictCall(type, value, toKey) : value;
     }
 
     private static SqlException CreateUndefinedOperatorError(string sign, Compiled? left, Compiled right)
@@ -234,7 +234,7 @@ internal sealed partial class PgCompiler
 
     /// <summary>Casts a value so that its comparisons agree with ORDER BY.</summary>
     private Compiled CastForOrdering(Compiled value, SqlType type) =>
-        JsonbOrder.FindConversion(type, context) is { } conversion
+        JsonbOrder.FindConversion(type) is { } conversion
             ? CreateStrictCall(conversion.KeyType, CastTo(value, type), conversion.ToKey)
             : CastForComparison(value, type);
 

@@ -5,7 +5,7 @@ namespace Milena.Sql.Postgres.Definitions;
 
 /// <summary>A CREATE, ALTER or DROP statement that only PostgreSQL's port takes.</summary>
 /// <param name="Tag">The name of the command, such as DROP VIEW.</param>
-internal abstract record Definition(string Tag) : Statement;
+internal closed record Definition(string Tag) : DialectStatement;
 
 /// <summary>A relation's name as it was written.</summary>
 /// <param name="Schema">Null for an unqualified name.</param>

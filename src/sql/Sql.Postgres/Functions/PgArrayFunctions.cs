@@ -98,7 +98,7 @@ internal static class PgArrayFunctions
         return EnumerateKeys(wanted).Select(key => key is not null && itemSet.Contains(new SqlKey([key])));
 
         IEnumerable<object?> EnumerateKeys(object? array) =>
-            EnumerateItems(JsonbEquality.ConvertArgument(array, call.Types[0], call.Context))!;
+            EnumerateItems(JsonbEquality.ConvertArgument(array, call.Types[0]))!;
     }
 
     /// <summary>Compares each item of the first argument with the second argument.</summary>
@@ -107,7 +107,7 @@ internal static class PgArrayFunctions
         var wanted = ToKey(values[1]);
         return EnumerateItems(values[0])?.Select(item => (item, Values.AreEqual(ToKey(item), wanted)));
 
-        object? ToKey(object? value) => JsonbEquality.ConvertArgument(value, call.Types[1], call.Context);
+        object? ToKey(object? value) => JsonbEquality.ConvertArgument(value, call.Types[1]);
     }
 
     private static IEnumerable<object?>? FindPositions(PgCall call, object?[] values) =>

@@ -50,11 +50,6 @@ internal static class PgPatterns
         var key = CreateCacheKey(pattern, flags);
         var expression = CompiledPatterns.Get(key);
         Allocations.ReserveRegexStack(text, pattern);
-        if (context.Session.HasRelease04Semantics)
-        {
-            return FindFirstChoices(text, expression);
-        }
-
         var matches = Trees.Get(key) is { } tree
             ? new PatternSearch(text, tree, context.Cancellation).FindMatches(expression)
             : FindFirstChoices(text, expression);

@@ -214,7 +214,7 @@ internal sealed class PgAggregates
 
         var resultType = type == PgTypes.Varchar ? SqlType.String : type;
         Func<object, object, int> compare = PgOrder.Compare;
-        if (JsonbOrder.FindConversion(type, _context) is { ToKey: var toKey })
+        if (JsonbOrder.FindConversion(type) is { ToKey: var toKey })
         {
             compare = (left, right) => PgOrder.Compare(toKey(left)!, toKey(right)!);
         }

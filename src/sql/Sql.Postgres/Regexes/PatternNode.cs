@@ -10,7 +10,7 @@ internal enum Preference
 }
 
 /// <summary>A part of a regular expression. It works on sets of positions, so it never backtracks.</summary>
-internal abstract class PatternNode(Preference preference, bool hasGroups)
+internal closed class PatternNode(Preference preference, bool hasGroups)
 {
     public Preference Preference => preference;
 

@@ -26,8 +26,6 @@ internal sealed class ViewSession(ViewQuery query) : IPgSession
 
     public DateTimeOffset TransactionStart => throw CreateDependencyError("the current time");
 
-    public bool HasRelease04Semantics => query.HasRelease04Semantics;
-
     public IEnumerable<string> SettingNames => [SearchPath, TimeZone];
 
     public static SqlException CreateDependencyError(string what) =>

@@ -7,18 +7,13 @@ namespace Milena.Sql.Postgres.Types;
 internal static class JsonbEquality
 {
     /// <returns>Null if the values of the type are their own keys.</returns>
-    public static Func<object, object?>? FindConversion(SqlType type, PgContext context) =>
-        AppliesTo(type, context) ? CallGuard.GuardConversion(type, value => ToKey(value, type), Growth.Parsing) : null;
+    public static Func<object, object?>? FindConversion(SqlType type) =>
+        HoldsJsonb(type) ? CallGuard.GuardConversion(type, value => ToKey(value, type), Growth.Parsing) : null;
 
     /// <summary>Converts an argument of a running function call, whose guard reserves the memory.</summary>
-    public static object? ConvertArgument(object? value, SqlType type, PgContext context) =>
-        AppliesTo(type, context) ? ToKey(value, type) : value;
+    public static object? ConvertArgument(object? value, SqlType type) => HoldsJsonb(type) ? ToKey(value, type) : value;
 
-    /// <summary>Views of release 0.4.0 compare by text, because their state has no keys.</summary>
-    public static bool AppliesTo(SqlType type, PgContext context) =>
-        HoldsJsonb(type) && !context.Session.HasRelease04Semantics;
-
-    private static bool HoldsJsonb(SqlType type) => type switch
+    public static bool HoldsJsonb(SqlType type) => type switch
     {
         ArrayType array => HoldsJsonb(array.Item),
         StructType row => row.Fields.Any(field => HoldsJsonb(field.Type)),

@@ -32,9 +32,9 @@ internal static class JsonbOrder
     }
 
     /// <returns>Null if the values of the type are their own keys.</returns>
-    public static SortKeyConversion? FindConversion(SqlType type, PgContext context)
+    public static SortKeyConversion? FindConversion(SqlType type)
     {
-        if (!JsonbEquality.AppliesTo(type, context))
+        if (!JsonbEquality.HoldsJsonb(type))
         {
             return null;
         }

@@ -31,7 +31,14 @@ internal sealed class DefinitionRunner(ClientSession session, Output output, Can
         }
 
         await CatchUpAsync();
-        await DefineAsync(statement);
+        if (statement is CreateView view)
+        {
+            await new ViewBuilder(_scope).CreateAsync(view);
+        }
+        else
+        {
+            await DefineAsync((Definition)statement);
+        }
 
         // Outside of BEGIN, the next statement must find the definition, in whichever dialect it is.
         if (!session.IsInBlock)
@@ -50,37 +57,21 @@ internal sealed class DefinitionRunner(ClientSession session, Output output, Can
         cancellation.ThrowIfCancellationRequested();
     }
 
-    private async Task DefineAsync(Statement statement)
+    private Task DefineAsync(Definition definition) => definition switch
     {
-        switch (statement)
-        {
-            case CreateTable create:
-                await new TableCommands(_scope).CreateAsync(create);
-                break;
-            case AddColumns add:
-                await new TableCommands(_scope).AddColumnsAsync(add);
-                break;
-            case CreatePlainView create:
-                await new ViewBuilder(_scope).CreateAsync(create);
-                break;
-            case CreateView create:
-                await new ViewBuilder(_scope).CreateAsync(create);
-                break;
-            case DropRelations drop:
-                new NameCommands(_scope).Drop(drop);
-                break;
-            case MoveRelation move:
-                new NameCommands(_scope).Move(move);
-                break;
-            case CreateSchema create:
-                new NameCommands(_scope).CreateSchema(create);
-                break;
-            case DropSchemas drop:
-                new NameCommands(_scope).DropSchemas(drop);
-                break;
-            default:
-                throw new System.Diagnostics.UnreachableException($"{statement.GetType().Name} is no definition.");
-        }
+        CreateTable create => new TableCommands(_scope).CreateAsync(create),
+        AddColumns add => new TableCommands(_scope).AddColumnsAsync(add),
+        CreatePlainView create => new ViewBuilder(_scope).CreateAsync(create),
+        DropRelations drop => EditNames(names => names.Drop(drop)),
+        MoveRelation move => EditNames(names => names.Move(move)),
+        CreateSchema create => EditNames(names => names.CreateSchema(create)),
+        DropSchemas drop => EditNames(names => names.DropSchemas(drop)),
+    };
+
+    private Task EditNames(Action<NameCommands> edit)
+    {
+        edit(new NameCommands(_scope));
+        return Task.CompletedTask;
     }
 
     private async Task RefreshAsync(RefreshView refresh)

@@ -24,7 +24,7 @@ internal abstract class CopyParser
 
     /// <summary>Consumes data up to the end of the next row.</summary>
     /// <param name="isLast">Whether no more data follows.</param>
-    /// <returns>A value or a <see cref="DefaultValue"/> for each column; null if the data has no further row.</returns>
+    /// <returns>A value or a <see cref="Parsing.DefaultValue"/> for each column; null if the data has no further row.</returns>
     /// <exception cref="SqlException">The data is malformed, or a value is not of its column's type.</exception>
     public abstract object?[]? ReadRow(ref ReadOnlyMemory<byte> data, bool isLast);
 

@@ -4,7 +4,7 @@ namespace Milena.Sql.Server.Postgres.Writes;
 
 /// <summary>A statement that writes rows.</summary>
 /// <param name="Verb">The statement's name in messages.</param>
-internal abstract record Modification(SourceReference Target, string Verb) : PgStatement
+internal closed record Modification(SourceReference Target, string Verb) : PgStatement
 {
     /// <summary>The tag of CommandComplete, before the number of rows.</summary>
     public virtual string Tag => Verb;
@@ -62,6 +62,3 @@ internal sealed record Assignment(string Column, Expression Value);
 /// <param name="Assignments">Null for DO NOTHING.</param>
 internal sealed record ConflictClause(
     IReadOnlyList<string> Columns, string? Constraint, IReadOnlyList<Assignment>? Assignments, Expression? Where);
-
-/// <summary>The keyword DEFAULT in the place of a column's value.</summary>
-internal sealed record DefaultValue : Expression;

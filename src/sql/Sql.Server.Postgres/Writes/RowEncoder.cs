@@ -1,6 +1,7 @@
 using System.Collections;
 using Milena.Sql.Execution;
 using Milena.Sql.Formats;
+using Milena.Sql.Parsing;
 using Milena.Sql.Postgres;
 using Milena.Sql.Postgres.Definitions;
 using Milena.Sql.Postgres.Parsing;

@@ -1,4 +1,5 @@
 using System.Buffers;
+using Milena.Sql.Parsing;
 using Milena.Sql.Postgres;
 using Milena.Sql.Postgres.Types;
 using Milena.Sql.Server.Running;

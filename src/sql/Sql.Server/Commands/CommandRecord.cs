@@ -24,6 +24,10 @@ internal sealed record CommandRecord(Command Command, Statement Statement, Chang
         return origin is null ? null : Encoding.UTF8.GetString(origin);
     }
 
+    /// <returns>The <see cref="SavedPlan"/>; null if ksqlDB has written the record.</returns>
+    public static byte[]? FindPlan(ConsumedRecord<string, byte[]> record) =>
+        record.Headers.FirstOrDefault(header => header.Key == SavedPlan.Header).Value;
+
     /// <exception cref="SqlException">The statement is invalid.</exception>
     /// <inheritdoc cref="SavedPlan.Read" path="/exception"/>
     public static CommandRecord Read(ConsumedRecord<string, byte[]> record, Engine engine)
@@ -34,16 +38,15 @@ internal sealed record CommandRecord(Command Command, Statement Statement, Chang
             throw new SqlException("There is not exactly one statement in the record.");
         }
 
-        var plan = record.Headers.FirstOrDefault(header => header.Key == SavedPlan.Header).Value;
+        var plan = FindPlan(record);
         Change? change;
         if (plan is null)
         {
-            // A record without a plan was written by ksqlDB.
-            change = engine.Prepare(statement, engine.Settings.With(command.Settings), isOld: true);
+            change = engine.Prepare(statement, engine.Settings.With(command.Settings), isReplayed: true);
         }
         else
         {
-            change = SavedPlan.Read(plan, statement);
+            change = SavedPlan.Read(plan, statement, engine);
         }
 
         if (change is AddQuery add

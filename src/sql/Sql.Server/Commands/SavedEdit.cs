@@ -28,7 +28,6 @@ internal sealed record SavedEdit(
             new("drop", remove.Name, remove.Identity, DeletesTopic: remove.DeletesTopic, TopicId: remove.TopicId),
         AddSchema add => new("schema", add.Name),
         RemoveSchema remove => new("drop-schema", remove.Name),
-        _ => throw new InvalidOperationException($"A {edit.GetType().Name} cannot be saved."),
     };
 
     public static List<SavedColumn> SaveColumns(IEnumerable<Column> columns) =>

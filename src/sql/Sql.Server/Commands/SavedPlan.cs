@@ -1,4 +1,3 @@
-using System.Globalization;
 using System.Text.Json;
 using System.Text.Json.Serialization;
 using Milena.Sql.Execution;
@@ -6,6 +5,7 @@ using Milena.Sql.Formats;
 using Milena.Sql.Parsing;
 using Milena.Sql.Postgres.Captured;
 using Milena.Sql.PullQueries;
+using Milena.Sql.Server.Migrations;
 using Milena.Sql.Types;
 
 namespace Milena.Sql.Server.Commands;
@@ -16,14 +16,11 @@ namespace Milena.Sql.Server.Commands;
 /// </summary>
 /// <remarks>
 /// The plan is stored in a header of the statement's record, because ksqlDB refuses unknown JSON members. New members
-/// must be optional: the plans of all earlier versions must stay readable.
+/// must be optional. <see cref="OldPlans"/> converts the plans that lack one, or have another form.
 /// </remarks>
 /// <param name="Change">
-/// The kind of change: source, alter, query, view, replace, drop, terminate, pause, resume, type, drop-type or setting.
-/// "replace" is a query with <see cref="AddQuery.KeepsColumns"/>. An older node would give that query different
-/// columns, so it has a separate kind, which an older node rejects while it keeps running the replaced query. For the
-/// same reason, "query" and "replace" get the suffix <see cref="ExactLiterals"/> if the query contains a literal that
-/// older versions typed differently.
+/// The kind of change. A node waits at a kind that it does not know. "replace" is a query with
+/// <see cref="AddQuery.KeepsRepartitionColumns"/>.
 /// </param>
 /// <param name="Sink">The source that the statement creates, or that its query writes to.</param>
 /// <param name="Begins">
@@ -33,38 +30,19 @@ namespace Milena.Sql.Server.Commands;
 /// The IDs of the topics in <paramref name="Begins"/> or, for a drop, the ID of the topic to delete.
 /// </param>
 /// <param name="Expected">The columns of the streams and tables that the query was planned for.</param>
-/// <param name="MovesStreams">
-/// Whether joins repartition streams to match tables. In plans of the first version, they repartition tables to match
-/// streams.
-/// </param>
-/// <param name="BindsAll">See <see cref="AddQuery.BindsAll"/>.</param>
-/// <param name="ExactNumbers">
-/// False in plans written by older versions, whose queries keep the old numeric semantics. See
-/// <see cref="ApplyLegacyNumberRules"/>.
-/// </param>
-/// <param name="IsPaused">
-/// See <see cref="AddQuery.IsPaused"/>. Older nodes never see this flag, because only mirrors set it and a cluster with
-/// older nodes has no mirrors.
-/// </param>
-/// <param name="Groups">
-/// See <see cref="PauseOrResume.NewGroups"/>. If set, the kind is <see cref="ResumeInNewGroups"/>. An older node does
-/// not know that kind and waits, which keeps it from running the query a second time in a different consumer group.
-/// </param>
+/// <param name="AlignsStreamToTable">See <see cref="AddQuery.AlignsStreamToTable"/>.</param>
+/// <param name="BindsAll">True for every new query. Only <see cref="OldPlans"/> reads it.</param>
+/// <param name="ExactNumbers">As <paramref name="BindsAll"/>.</param>
+/// <param name="IsPaused">See <see cref="AddQuery.IsPaused"/>.</param>
+/// <param name="Groups">See <see cref="PauseOrResume.NewGroups"/>.</param>
 /// <param name="View">Null unless the kind is "view".</param>
 /// <param name="Logs">See <see cref="AddQuery.Logs"/>.</param>
-/// <param name="Recovery">
-/// Null unless the kind is "recover". An older node waits there and keeps running the query, which holds a rebuild back
-/// until that node is upgraded.
-/// </param>
-/// <param name="Owner">See <see cref="Plan.Owner"/>. Older nodes ignore it.</param>
+/// <param name="Recovery">Null unless the kind is "recover".</param>
+/// <param name="Owner">See <see cref="Plan.Owner"/>.</param>
 /// <param name="Edits">Null unless the kind is "edit".</param>
-/// <param name="Bindings">
-/// See <see cref="ViewQuery.Bindings"/>. If set, the kind is <see cref="BoundView"/>, at which an older node waits.
-/// </param>
-/// <param name="CapturedTypes">Null unless the kind is <see cref="CapturedTable"/>.</param>
-/// <param name="PrunesColumns">
-/// See <see cref="Repartitioning.ReadColumns"/>. Older nodes ignore it, and write whole rows in the same format.
-/// </param>
+/// <param name="Bindings">See <see cref="ViewQuery.Bindings"/>.</param>
+/// <param name="CapturedTypes">Null unless the kind is "captured-table".</param>
+/// <param name="PrunesColumns">See <see cref="Repartitioning.ReadColumns"/>.</param>
 internal sealed record SavedPlan(
     [property: JsonRequired] string Change,
     string? Id = null,
@@ -80,7 +58,7 @@ internal sealed record SavedPlan(
     string? Value = null,
     IReadOnlyDictionary<string, Guid>? Topics = null,
     IReadOnlyDictionary<string, string>? Expected = null,
-    bool MovesStreams = false,
+    [property: JsonPropertyName("movesStreams")] bool AlignsStreamToTable = false,
     bool BindsAll = false,
     bool ExactNumbers = false,
     bool IsPaused = false,
@@ -97,74 +75,31 @@ internal sealed record SavedPlan(
     /// <summary>The name of the record header that holds the plan.</summary>
     public const string Header = "milena.plan";
 
-    private const string ExactLiterals = "-with-exact-literals";
-    private const string ResumeInNewGroups = "resume-in-new-groups";
-    private const string BoundView = "bound-view";
-
-    // An older node would run this query with repartition topics, so it must not know its kind.
     private const string SingleTaskQuery = "single-task-query";
-
-    // An older node would misread the records of these sources, so it must not know their kinds.
-    private const string EncodedSource = "source-with-encodings";
     private const string CapturedTable = "captured-table";
 
-    public static byte[] Write(Change change) => JsonSerializer.SerializeToUtf8Bytes(
-        FromChange(change) with { Owner = change.Owner }, SavedPlanJson.Default.SavedPlan);
+    public static byte[] Write(Change change) => Serialize(FromChange(change) with { Owner = change.Owner });
+
+    /// <summary>Copies the plan of a query for a mirror. All else stays as saved, because the state fits it.</summary>
+    public static byte[] CopyPaused(byte[] json, string id, string? owner) =>
+        Serialize(Deserialize(json) with { Id = id, IsPaused = true, Owner = owner });
 
     /// <param name="statement">The statement that the plan was made for. The query is taken from it.</param>
+    /// <param name="engine">Has applied all earlier statements.</param>
     /// <exception cref="JsonException">The plan is unreadable.</exception>
     /// <exception cref="LaterVersionException">A later version has written it.</exception>
-    public static Change Read(byte[] json, Statement statement)
+    public static Change Read(byte[] json, Statement statement, Engine engine)
     {
-        var plan = JsonSerializer.Deserialize(json, SavedPlanJson.Default.SavedPlan)!;
-        Change change = (plan.Change, statement) switch
-        {
-            ("source" or EncodedSource, _) => new AddSource(plan.Sink!.ToSource(statement.Text), plan.OrReplace),
-            (CapturedTable, _) => new AddSource(
-                CapturedTables.RestoreExactTypes(plan.Sink!.ToSource(statement.Text), plan.CapturedTypes!),
-                plan.OrReplace),
-            ("query" or "replace" or $"query{ExactLiterals}" or $"replace{ExactLiterals}", CreateAs create) =>
-                plan.ToAddQuery(create.Query, statement.Text),
-            ("query" or $"query{ExactLiterals}", InsertInto insert) => plan.ToAddQuery(insert.Query, statement.Text),
-            (SingleTaskQuery, CreateAs create) => plan.ToAddQuery(create.Query, statement.Text),
-            (SingleTaskQuery, InsertInto insert) => plan.ToAddQuery(insert.Query, statement.Text),
-            ("view" or BoundView, _) =>
-                plan.WithBindings(plan.View!.ToChange(plan.ToAddQuery(QueryPlanner.SelectStar, plan.View.Statement))),
-            ("edit", _) => new EditCatalog([.. plan.Edits!.Select(edit => edit.ToEdit())]),
-            ("alter", _) => new AlterColumns(plan.Sink!.ToSource(statement.Text)),
-            ("pause" or "resume" or ResumeInNewGroups, _) =>
-                new PauseOrResume(plan.Id, plan.Change == "pause") { NewGroups = plan.Groups },
-            ("recover", _) => plan.Recovery!.ToChange(plan.Id!, plan.Logs!),
-            ("setting", _) => new ChangeSetting(plan.Name!, plan.Value!),
-            ("drop", _) => new RemoveSource(
-                plan.Name!,
-                plan.IsTable,
-                plan.DeletesTopic,
-                plan.Topics?.Select(topic => ((string, Guid)?)(topic.Key, topic.Value)).FirstOrDefault()),
-            ("terminate", _) => new EndQuery(plan.Id),
-            ("type", _) => new AddType(plan.Name!, SavedSource.ParseType(plan.Type!)),
-            ("drop-type", _) => new RemoveType(plan.Name!),
-            ("query" or "replace", _) =>
-                throw new SqlException("The plan is that of a query, and the statement has none."),
-            _ => throw new LaterVersionException(plan.Change),
-        };
-        return change with { Owner = plan.Owner };
+        var plan = OldPlans.ConvertKind(Deserialize(json));
+        var change = plan.ToChange(statement) with { Owner = plan.Owner };
+        return change is AddQuery query ? new OldPlans(engine).ConvertQuery(query, plan) : change;
     }
 
-    /// <summary>The first release that can read the plan of a change.</summary>
-    /// <returns>Null for the plans at which no release halts.</returns>
-    public static short? FindRequiredRelease(Change change) => change switch
-    {
-        EditCatalog or AddQuery { View.Query.Bindings: not null } => Model.ReleaseLevels.Release05,
-        RecoverQuery or AddQuery { Repartitioning: Repartitioning.SingleTask } => Model.ReleaseLevels.Release05,
-        AddQuery { View.Version: > SavedView.FirstVersion } => Model.ReleaseLevels.Release05,
-        AddSource add when add.Source.IsCaptured || HasEncodings(add.Source) => Model.ReleaseLevels.Release05,
-        AddQuery { View: not null } or PauseOrResume { NewGroups: not null } => Model.ReleaseLevels.Release04,
-        _ => null,
-    };
+    private static byte[] Serialize(SavedPlan plan) =>
+        JsonSerializer.SerializeToUtf8Bytes(plan, SavedPlanJson.Default.SavedPlan);
 
-    private static bool HasEncodings(Source source) =>
-        source.KeySchema.Encodings is not null || source.ValueSchema.Encodings is not null;
+    private static SavedPlan Deserialize(byte[] json) =>
+        JsonSerializer.Deserialize(json, SavedPlanJson.Default.SavedPlan)!;
 
     private static SavedPlan FromChange(Change change) => change switch
     {
@@ -173,21 +108,17 @@ internal sealed record SavedPlan(
             Sink: SavedSource.Of(add.Source),
             OrReplace: add.OrReplace,
             CapturedTypes: CapturedTables.FormatExactTypes(add.Source)),
-        AddSource add when HasEncodings(add.Source) =>
-            new SavedPlan(EncodedSource, Sink: SavedSource.Of(add.Source), OrReplace: add.OrReplace),
         AddSource add => new SavedPlan("source", Sink: SavedSource.Of(add.Source), OrReplace: add.OrReplace),
         AddQuery add => FromAddQuery(add),
         EditCatalog edit => new SavedPlan("edit", Edits: [.. edit.Edits.Select(SavedEdit.Of)]),
         RemoveSource remove => FromRemoveSource(remove),
         AlterColumns alter => new SavedPlan("alter", Sink: SavedSource.Of(alter.Source)),
-        PauseOrResume { NewGroups: { } groups } resume => new SavedPlan(ResumeInNewGroups, resume.Id, Groups: groups),
-        PauseOrResume pause => new SavedPlan(pause.IsPaused ? "pause" : "resume", pause.Id),
+        PauseOrResume pause => new SavedPlan(pause.IsPaused ? "pause" : "resume", pause.Id, Groups: pause.NewGroups),
         RecoverQuery step => new SavedPlan("recover", step.Id, Logs: step.Logs, Recovery: SavedRecovery.Of(step)),
         ChangeSetting setting => new SavedPlan("setting", Name: setting.Name, Value: setting.Value),
         EndQuery end => new SavedPlan("terminate", end.Id),
         AddType add => new SavedPlan("type", Name: add.Name, Type: add.Type.ToString()),
         RemoveType remove => new SavedPlan("drop-type", Name: remove.Name),
-        _ => throw new InvalidOperationException($"A {change.GetType().Name} cannot be saved."),
     };
 
     private static SavedPlan FromAddQuery(AddQuery add) => new(
@@ -205,28 +136,20 @@ internal sealed record SavedPlan(
         Bindings = add.View?.Query.Bindings,
         Logs = add.Logs,
         Expected = add.Expected,
-        MovesStreams = add.MovesStreams,
+        AlignsStreamToTable = add.AlignsStreamToTable,
         BindsAll = true,
         ExactNumbers = true,
         IsPaused = add.IsPaused,
         PrunesColumns = add.Repartitioning == Repartitioning.ReadColumns,
     };
 
-    private static string GetChangeKind(AddQuery add)
+    private static string GetChangeKind(AddQuery add) => add switch
     {
-        if (add.View is not null)
-        {
-            return add.View.Query.Bindings is null ? "view" : BoundView;
-        }
-
-        if (add.Repartitioning == Repartitioning.SingleTask)
-        {
-            return SingleTaskQuery;
-        }
-
-        var kind = add.KeepsColumns ? "replace" : "query";
-        return HasExactLiterals(add.Query) ? kind + ExactLiterals : kind;
-    }
+        { View: not null } => "view",
+        { Repartitioning: Repartitioning.SingleTask } => SingleTaskQuery,
+        { KeepsRepartitionColumns: true } => "replace",
+        _ => "query",
+    };
 
     private static SavedPlan FromRemoveSource(RemoveSource remove)
     {
@@ -240,40 +163,35 @@ internal sealed record SavedPlan(
         return plan with { Topics = new Dictionary<string, Guid> { [topic] = id } };
     }
 
-    /// <summary>
-    /// Rewrites an expression to the semantics of older versions, in which -2147483648 was a BIGINT and decimals were
-    /// rounded to 28 digits.
-    /// </summary>
-    /// <remarks>
-    /// The old types must be preserved, because the query's state is stored with them and downstream queries may still
-    /// run on older nodes.
-    /// </remarks>
-    private static Expression? ApplyLegacyNumberRules(Expression part) => part switch
+    private static Query GetQuery(Statement statement) => statement switch
     {
-        Binary binary => new Binary(
-            binary.Operator, binary.Left.Replace(ApplyLegacyNumberRules), binary.Right.Replace(ApplyLegacyNumberRules))
-        {
-            IsRounded = true,
-        },
-        Literal { Value: int.MinValue } => new Literal((long)int.MinValue),
-        Literal { Value: WideDecimal wide } =>
-            new Literal(decimal.Parse(wide.ToString(), CultureInfo.InvariantCulture)),
-        _ => null,
+        CreateAs create => create.Query,
+        InsertInto insert => insert.Query,
+        _ => throw new SqlException("The plan is that of a query, and the statement has none."),
     };
 
-    private static bool HasExactLiterals(Query query)
+    private Change ToChange(Statement statement) => Change switch
     {
-        var found = false;
-        query.Replace(part =>
-        {
-            found |= part is Literal { Value: int.MinValue or long.MinValue or WideDecimal };
-            return null;
-        });
-        return found;
-    }
-
-    private AddQuery WithBindings(AddQuery add) =>
-        add with { View = add.View! with { Query = add.View.Query with { Bindings = Bindings } } };
+        "source" => new AddSource(Sink!.ToSource(statement.Text), OrReplace),
+        CapturedTable =>
+            new AddSource(CapturedTables.RestoreExactTypes(Sink!.ToSource(statement.Text), CapturedTypes!), OrReplace),
+        "query" or "replace" or SingleTaskQuery => ToAddQuery(GetQuery(statement), statement.Text),
+        "view" => View!.ToChange(ToAddQuery(QueryPlanner.SelectStar, View.Statement), Bindings),
+        "edit" => new EditCatalog([.. Edits!.Select(edit => edit.ToEdit())]),
+        "alter" => new AlterColumns(Sink!.ToSource(statement.Text)),
+        "pause" or "resume" => new PauseOrResume(Id, Change == "pause") { NewGroups = Groups },
+        "recover" => Recovery!.ToChange(Id!, Logs!),
+        "setting" => new ChangeSetting(Name!, Value!),
+        "drop" => new RemoveSource(
+            Name!,
+            IsTable,
+            DeletesTopic,
+            Topics?.Select(topic => ((string, Guid)?)(topic.Key, topic.Value)).FirstOrDefault()),
+        "terminate" => new EndQuery(Id),
+        "type" => new AddType(Name!, SavedSource.ParseType(Type!)),
+        "drop-type" => new RemoveType(Name!),
+        _ => throw new LaterVersionException(Change),
+    };
 
     private Guid? FindTopicId(string topic) => Topics is not null && Topics.TryGetValue(topic, out var id) ? id : null;
 
@@ -286,11 +204,6 @@ internal sealed record SavedPlan(
 
     private AddQuery ToAddQuery(Query query, string text)
     {
-        if (!ExactNumbers)
-        {
-            query = query.Replace(ApplyLegacyNumberRules);
-        }
-
         var sink = Sink!.ToSource(CreatesSink ? text : "");
         var settings = new SqlSettings(Settings ?? new Dictionary<string, string>());
         return new AddQuery(Id, query, sink, CreatesSink, OrReplace, settings)
@@ -299,11 +212,10 @@ internal sealed record SavedPlan(
                 topic => topic.Key, topic => new TopicStart(topic.Value, FindTopicId(topic.Key))),
             Logs = Logs,
             Expected = Expected,
-            MovesStreams = MovesStreams,
+            AlignsStreamToTable = AlignsStreamToTable,
             Repartitioning = GetRepartitioning(),
-            BindsAll = BindsAll,
             IsPaused = IsPaused,
-            KeepsColumns = Change.StartsWith("replace", StringComparison.Ordinal),
+            KeepsRepartitionColumns = Change == "replace",
         };
     }
 }

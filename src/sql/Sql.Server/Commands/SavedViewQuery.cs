@@ -9,13 +9,14 @@ using Milena.Sql.Views;
 namespace Milena.Sql.Server.Commands;
 
 /// <summary>The part of a <see cref="SavedPlan"/> that describes a query run by the view planner.</summary>
-/// <param name="Version">The <see cref="SavedView.CurrentVersion"/> of the planner that created the view.</param>
+/// <param name="Version">The <see cref="SavedView.Version"/> of the planner that created the view.</param>
 /// <param name="Statement">
 /// The full statement. The command record itself holds only a placeholder; see
 /// <see cref="Command.PlaceholderFor(Source)"/>.
 /// </param>
 /// <param name="Dialect">postgres or ksql.</param>
 /// <param name="ExactTypes">The PostgreSQL types of all columns; null if they are the same as the record types.</param>
+/// <param name="TopicId">Only <see cref="Migrations.OldPlans"/> reads it.</param>
 internal sealed record SavedViewQuery(
     int Version,
     string Statement,
@@ -38,7 +39,7 @@ internal sealed record SavedViewQuery(
     private const string Postgres = "postgres";
 
     public static SavedViewQuery Of(SavedView view, Source sink) => new(
-        view.Version,
+        SavedView.Version,
         sink.Text,
         view.Query.IsPostgres ? Postgres : "ksql",
         view.Query.Text,
@@ -50,17 +51,17 @@ internal sealed record SavedViewQuery(
         view.MovesKeys,
         (long?)view.Grace?.TotalMilliseconds,
         sink.Exact?.Keys.Concat(sink.Exact.Values).Select(column => FormatType(column.Type)).ToList(),
-        view.TopicId,
-        view.IsParallel,
+        TopicId: null,
+        view.Layout == ViewLayout.Parallel,
         (long?)view.IdleTimeout?.TotalMilliseconds,
         sink.IsPostgresTable,
         sink.HasAdoptedTopic);
 
     /// <param name="query">The change built from the plan members that all kinds of query share.</param>
     /// <exception cref="LaterVersionException">A newer version of the view planner created the view.</exception>
-    public AddQuery ToChange(AddQuery query)
+    public AddQuery ToChange(AddQuery query, IReadOnlyList<NameBinding>? bindings)
     {
-        if (Version > SavedView.CurrentVersion)
+        if (Version > SavedView.Version)
         {
             throw new LaterVersionException($"view, version {Version}");
         }
@@ -71,16 +72,14 @@ internal sealed record SavedViewQuery(
         {
             TimeZone = TimeZone,
             SearchPath = SearchPath,
-            HasRelease04Semantics = Version == 1,
+            Bindings = bindings,
         };
         var grace = GraceMs is { } ms ? TimeSpan.FromMilliseconds(ms) : (TimeSpan?)null;
         return query with
         {
             View = new SavedView(text, grace, MovesKeys, Partitions, Sources)
             {
-                Version = Version,
-                TopicId = TopicId,
-                IsParallel = IsParallel,
+                Layout = IsParallel ? ViewLayout.Parallel : ViewLayout.SingleTask,
                 IdleTimeout = IdleTimeoutMs is { } idleMs ? TimeSpan.FromMilliseconds(idleMs) : null,
             },
             Sink = sink with

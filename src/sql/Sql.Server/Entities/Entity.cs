@@ -32,7 +32,7 @@ namespace Milena.Sql.Server.Entities;
 [JsonDerivedType(typeof(TypeList), "type_list")]
 [JsonDerivedType(typeof(VariableList), "variables")]
 [JsonDerivedType(typeof(WarningEntity), "warning_entity")]
-internal abstract record Entity([property: JsonPropertyOrder(-1)] string StatementText)
+internal closed record Entity([property: JsonPropertyOrder(-1)] string StatementText)
 {
     [JsonPropertyOrder(100)]
     public IReadOnlyList<Warning> Warnings { get; init; } = [];

@@ -63,7 +63,7 @@ internal static class CopiedQueries
         }
     }
 
-    /// <summary>Whether a stateful copy has no saved start: it is ksqlDB's, or an earlier release copied it.</summary>
+    /// <summary>Whether a stateful copy has no saved start, as with a query of ksqlDB.</summary>
     public static bool NeedsNewGroup(Plan query) =>
         query is { IsUnstartedCopy: true, Begins: null } && IsStateful(query);
 

@@ -16,7 +16,7 @@ internal static class EditEffects
                 [CreateRemoval(rename.Name, rename.Identity), new(rename.NewName, rename.Identity, change, [])],
             RemoveRelation remove => [CreateRemoval(remove.Name, remove.Identity)],
             RemoveSchema remove => [CreateRemoval($"schema {remove.Name}", topic: null)],
-            _ => [new($"schema {edit.Name}", null, change, [])],
+            AddSchema add => [new($"schema {add.Name}", null, change, [])],
         });
 
     /// <summary>The mirror, and not a copied statement, decides when a topic is deleted.</summary>

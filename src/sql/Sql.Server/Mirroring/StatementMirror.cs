@@ -112,16 +112,9 @@ public sealed class StatementMirror(
                 continue;
             }
 
-            var change = effect.Change switch
-            {
-                AddQuery add => add with { IsPaused = true },
-                RemoveSource remove => remove with { DeletesTopic = false, Topic = null },
-                EditCatalog edit => EditEffects.KeepTopics(edit),
-                var other => other,
-            };
-            var owned = change with { Owner = Owner?.ToString() };
+            var plan = CopyPlan(effect.Change, CommandRecord.FindPlan(statement.Record));
             await WriteCommandAsync(
-                statement.Record.Key ?? "", statement.Command! with { Plan = null }, owned, origin, cancellation);
+                statement.Record.Key ?? "", statement.Command! with { Plan = null }, plan, origin, cancellation);
         }
 
         await localReplay.CatchUpAsync(own, TrackLocalStatement, cancellation);
@@ -289,8 +282,30 @@ public sealed class StatementMirror(
         return notes;
     }
 
+    /// <remarks>An outdated state does not belong to the query's topology, and is rebuilt anyway.</remarks>
     private static bool HasSamePlan(Plan query, Plan original) =>
-        query.Text == original.Text && query.AlwaysRepartitions == original.AlwaysRepartitions;
+        query.Text == original.Text
+        && query.AlwaysRepartitions == original.AlwaysRepartitions
+        && (query.Outdated, original.Outdated) is (null, null);
+
+    /// <param name="saved">The plan in the source's record; null if ksqlDB has written it.</param>
+    private byte[] CopyPlan(Change change, byte[]? saved)
+    {
+        var owner = Owner?.ToString();
+        if (change is AddQuery query && saved is not null)
+        {
+            return SavedPlan.CopyPaused(saved, query.Id!, owner);
+        }
+
+        var copy = change switch
+        {
+            AddQuery add => add with { IsPaused = true },
+            RemoveSource remove => remove with { DeletesTopic = false, Topic = null },
+            EditCatalog edit => EditEffects.KeepTopics(edit),
+            _ => change,
+        };
+        return SavedPlan.Write(copy with { Owner = owner });
+    }
 
     private async Task<List<(Plan Query, Plan Original)>> ListMovedQueriesAsync(
         IReadOnlyCollection<string> outputs,
@@ -568,20 +583,20 @@ public sealed class StatementMirror(
         return WriteCommandAsync(
             $"{verb}/{query.Id}/execute",
             Command.Of(text, new Dictionary<string, string>(), options.Settings),
-            new PauseOrResume(query.Id, isPaused) { Owner = owner },
+            SavedPlan.Write(new PauseOrResume(query.Id, isPaused) { Owner = owner }),
             $"{verb}:{query.Group}:{failbacks}",
             cancellation);
     }
 
     private async Task WriteCommandAsync(
-        string key, Command command, Change change, string origin, CancellationToken cancellation) =>
+        string key, Command command, byte[] plan, string origin, CancellationToken cancellation) =>
         await own.SendAsync(
             options.CommandTopic,
             key,
             JsonSerializer.SerializeToUtf8Bytes(command, CommandJson.Default.Command),
             headers:
             [
-                new(SavedPlan.Header, SavedPlan.Write(change)),
+                new(SavedPlan.Header, plan),
                 new(CommandRecord.OriginHeader, Encoding.UTF8.GetBytes(origin)),
             ],
             partition: 0,

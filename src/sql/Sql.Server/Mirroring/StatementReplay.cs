@@ -164,7 +164,7 @@ internal sealed class StatementReplay(
             .Select(query => new Effect(NameOf(query), query.Sink.Topic, pause with { Id = query.Id }, [])),
         RecoverQuery step => before.Queries.Where(step.AppliesTo)
             .Select(query => new Effect(NameOf(query), query.Sink.Topic, step, [])),
-        _ => [],
+        ChangeSetting or null => [],
     };
 
     private static Effect CreateQueryEffect(AddQuery add, Plan query)

@@ -23,7 +23,7 @@ internal sealed class CommittedLogs(Dictionary<string, Guid> idsByKey, long fork
             CultureInfo.InvariantCulture, $"{LogsPrefix}{string.Join(',', ids)} {ForkPrefix}{newestForkId}");
     }
 
-    /// <summary>Metadata of release 0.4.0, or of another program, gives no logs.</summary>
+    /// <summary>Metadata that names no logs, such as that of Kafka's tools, gives none.</summary>
     public static CommittedLogs Parse(string metadata)
     {
         var idsByKey = new Dictionary<string, Guid>();

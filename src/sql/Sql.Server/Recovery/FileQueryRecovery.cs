@@ -20,7 +20,7 @@ internal static class FileQueryRecovery
             return null;
         }
 
-        // Cutovers of releases up to 0.4.0 set no log id. Queries that have run since such a fork keep running.
+        // Only a copy of another topic's log counts. A failback or a quorum recovery forks a topic in its place.
         var newest = check.Logs.Values.Where(log => log.History.LogId != log.History.TopicId)
             .MaxBy(log => log.History.Version.ForkId);
         if (newest is null || newest.History.Version.ForkId <= options.AcceptedForkId)

@@ -34,7 +34,7 @@ internal sealed partial class FileQueryTopics(SqlOptions options, ILogger logger
     }
 
     /// <summary>Looks for topics that were created again while the query did not run.</summary>
-    /// <remarks>Offsets of release 0.4.0 name no ids, so there a recreated topic looks like an unused one.</remarks>
+    /// <remarks>If the offsets name no ids, as after a reset, a recreated topic looks like an unused one.</remarks>
     /// <exception cref="SqlException">The ids in the offsets show it, and nothing points to a restore.</exception>
     public async Task CheckUnusedTopicsAsync(StateCheck check, CancellationToken cancellation)
     {

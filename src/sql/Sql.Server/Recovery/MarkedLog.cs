@@ -5,7 +5,7 @@ using Milena.Sql.Execution;
 namespace Milena.Sql.Server.Recovery;
 
 /// <summary>One of a query's topics as it is now, beside the mark that says what the query expects of it.</summary>
-/// <param name="MarkedAt">Stands in for the version of a mark that has none.</param>
+/// <param name="MarkedAt">Stands in for the version of a mark that has none, as in a query of ksqlDB.</param>
 internal sealed record MarkedLog(TopicDescription Topic, LogHistory History, LogMark Mark, DateTimeOffset? MarkedAt)
 {
     public string Name => Topic.Name;
@@ -48,24 +48,7 @@ internal sealed record MarkedLog(TopicDescription Topic, LogHistory History, Log
             name => name, name => new MarkedLog(descriptions[name], histories[name], getMark(name), markedAt));
     }
 
-    /// <summary>Makes do with what earlier releases saved, if the query has no mark for the topic.</summary>
-    public static LogMark GetMark(Plan query, string topic)
-    {
-        if (query.Logs?.GetValueOrDefault(topic) is { } mark)
-        {
-            return mark;
-        }
-
-        if (topic == query.Sink.Topic && query.View?.TopicId is { } sinkId)
-        {
-            return new LogMark(sinkId, Version: null, Starts: []);
-        }
-
-        return ToMark(query.Begins?.GetValueOrDefault(topic));
-    }
-
-    public static LogMark ToMark(TopicStart? start) =>
-        new(start?.Id ?? Guid.Empty, Version: null, start?.Offsets ?? []);
+    public static LogMark GetMark(Plan query, string topic) => query.Logs?.GetValueOrDefault(topic) ?? LogMark.Unknown;
 
     /// <summary>Lists offsets, without the partitions that have no leader: the client would wait for one.</summary>
     public static async Task<Dictionary<TopicPartition, long>> ListOffsetsAsync(

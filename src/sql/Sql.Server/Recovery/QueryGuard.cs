@@ -4,6 +4,7 @@ using Milena.Model;
 using Milena.Platform;
 using Milena.Sql.Execution;
 using Milena.Sql.Server.Entities;
+using Milena.Sql.Server.Migrations;
 using Milena.Sql.Server.Running;
 
 namespace Milena.Sql.Server.Recovery;
@@ -63,7 +64,7 @@ internal sealed partial class QueryGuard(
             {
                 await Task.Delay(HoldInterval, cancellation);
             }
-            else if (query.Rebuild is { IsCleared: false })
+            else if (query is { Outdated: null, Rebuild.IsCleared: false })
             {
                 await new ResultClearing(client, options, catalog, query, cancellation).RunAsync();
             }
@@ -164,6 +165,11 @@ internal sealed partial class QueryGuard(
         if (standbys.Values.Any(standby => standby.Role == SiteRole.Restoring))
         {
             return WorkHealth.Waiting("The restore of a topic that the query reads is unfinished.");
+        }
+
+        if (await RollingUpgrade.FindHoldAsync(client.Admin, query, _group, cancellation) is { } upgradeHold)
+        {
+            return upgradeHold;
         }
 
         return IsBehindRebuild() ? WorkHealth.Waiting("A query that feeds this one is being rebuilt.") : null;

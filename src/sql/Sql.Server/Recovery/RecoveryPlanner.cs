@@ -76,7 +76,8 @@ internal sealed class RecoveryPlanner(MilenaClient client, SharedCatalog catalog
             marks[sink.Name] = marks[sink.Name] with { KeepsRows = true };
         }
 
-        return new RecoverQuery(_query.Id, _query.Group, RecoveryStep.Rebuild)
+        var step = _query.Outdated is null ? RecoveryStep.Rebuild : RecoveryStep.Upgrade;
+        return new RecoverQuery(_query.Id, _query.Group, step)
         {
             // Random, because a backup or a mirror may have brought the group of another site's rebuild.
             NewGroup = $"{_query.Id}_{RandomNumberGenerator.GetHexString(12, lowercase: true)}",
@@ -155,7 +156,7 @@ internal sealed class RecoveryPlanner(MilenaClient client, SharedCatalog catalog
         }
 
         var tables = _query.Sources.Where(source => source.IsTable).Select(source => source.Topic);
-        var hasOneRowPerKey = _query.View is { Version: > SavedView.FirstVersion };
+        var hasOneRowPerKey = _query.View is not null;
         if (_query.IsCumulative && !hasOneRowPerKey && GrownInputs.Any(log => tables.Contains(log.Name)))
         {
             return "a table that it reads has got more partitions, so a key could count twice. "
@@ -237,10 +238,12 @@ internal sealed class RecoveryPlanner(MilenaClient client, SharedCatalog catalog
         return hasGap ? $"the copied topic {input.Name} has a gap, where records may be missing" : null;
     }
 
-    /// <remarks>A view always begins in an empty topic.</remarks>
+    /// <remarks>
+    /// A view always begins in an empty topic. An outdated table only writes the keys again that it has written before.
+    /// </remarks>
     private async Task<string?> FindForeignRowsAsync(MarkedLog sink, SqlOptions options, CancellationToken cancellation)
     {
-        if (_query.View is not null || sink.IsAnotherLog)
+        if (_query.View is not null || _query.Outdated is not null || sink.IsAnotherLog)
         {
             return null;
         }

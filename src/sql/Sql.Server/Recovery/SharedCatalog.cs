@@ -29,7 +29,9 @@ internal sealed class SharedCatalog(Func<Catalog> getCatalog, SharedTopic? comma
 
     /// <inheritdoc cref="Streams.StreamsOptions.FindCutGroup"/>
     public string? FindCutGroup(string topic, SqlOptions options) =>
-        FindWriters(topic).ToList() is [{ Topology.SingleTask: not null } view] ? options.GroupOf(view) : null;
+        FindWriters(topic).ToList() is [{ Topology.SingleTask: not null, Outdated: null } view]
+            ? options.GroupOf(view)
+            : null;
 
     /// <summary>The queries that feed a query through any chain; in a loop, also the query itself.</summary>
     public List<Plan> FindUpstream(Plan query)

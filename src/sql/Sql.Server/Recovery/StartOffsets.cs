@@ -8,6 +8,20 @@ namespace Milena.Sql.Server.Recovery;
 /// <summary>Saves in which logs and where a query starts, and finds those places again.</summary>
 internal sealed class StartOffsets(MilenaClient client)
 {
+    /// <summary>Marks the topics of a query that has saved only its start offsets, and no log versions.</summary>
+    /// <param name="sinkId">The id of the sink's topic; null if it is unknown.</param>
+    public static AddQuery MarkTopicIds(AddQuery query, IEnumerable<Source> inputs, Guid? sinkId)
+    {
+        var marks = inputs.Select(source => source.Topic).Distinct()
+            .ToDictionary(topic => topic, topic => MarkSavedStart(query, topic));
+        if (sinkId is { } id)
+        {
+            marks[query.Sink.Topic] = LogMark.Unknown with { TopicId = id };
+        }
+
+        return query with { Logs = marks };
+    }
+
     /// <summary>Marks the topics of a new query. Records that its sink already has are not the query's.</summary>
     public async Task<AddQuery> MarkLogsAsync(AddQuery query, CancellationToken cancellation)
     {
@@ -24,12 +38,11 @@ internal sealed class StartOffsets(MilenaClient client)
 
         async Task<Dictionary<string, LogMark>> CreateMarksAsync(List<string> topics, OffsetSpec start)
         {
-            var logs = await MarkedLog.ReadAsync(client.Admin, topics, GetSavedStart, markedAt: null, cancellation);
+            var logs = await MarkedLog.ReadAsync(
+                client.Admin, topics, topic => MarkSavedStart(query, topic), markedAt: null, cancellation);
             var offsets = await MarkedLog.ListOffsetsAsync(client.Admin, logs.Values, start, cancellation);
             return logs.ToDictionary(log => log.Key, log => log.Value.CreateMark(offsets));
         }
-
-        LogMark GetSavedStart(string topic) => MarkedLog.ToMark(query.Begins?.GetValueOrDefault(topic));
     }
 
     /// <summary>Where to read partitions without a committed offset. The others start at their first record.</summary>
@@ -53,6 +66,11 @@ internal sealed class StartOffsets(MilenaClient client)
             select KeyValuePair.Create(partition, start.Value);
         return starts.ToDictionary();
     }
+
+    private static LogMark MarkSavedStart(AddQuery query, string topic) =>
+        query.Begins?.GetValueOrDefault(topic) is { } start
+            ? new LogMark(start.Id ?? Guid.Empty, Version: null, start.Offsets)
+            : LogMark.Unknown;
 
     /// <summary>ksqlDB saves no start offsets, so the time of its statement stands in for them.</summary>
     private async Task<Dictionary<TopicPartition, long>> FindTakeoverStartsAsync(

@@ -91,6 +91,11 @@ internal sealed class StateCheck(
     /// <remarks>What rules out keeping the state is looked for first.</remarks>
     public async Task<Mismatch?> FindMismatchAsync(CancellationToken cancellation)
     {
+        if (query.Outdated is { } outdated)
+        {
+            return new Mismatch(outdated.Reason, outdated.CanKeepState);
+        }
+
         if (query.Sources.Any(source => !logs.ContainsKey(source.Topic)))
         {
             // The query waits for the topic, and its status says so.

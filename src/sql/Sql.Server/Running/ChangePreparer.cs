@@ -75,7 +75,7 @@ internal sealed class ChangePreparer(
         CopiedQueries.CheckReplacement(statement, catalog);
 
         var userHost = new UserHost(host, getSchemaRegistry(rights), rights);
-        var change = engine.Prepare(statement, engine.Settings.With(settings), maker: userHost);
+        var change = engine.Prepare(statement, engine.Settings.With(settings), topicCreator: userHost);
         CheckPartitions(statement, change);
         if (change is PauseOrResume { IsPaused: false } resume)
         {

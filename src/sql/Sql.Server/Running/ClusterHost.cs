@@ -173,11 +173,12 @@ internal sealed partial class ClusterHost(
     {
         _writers.Release(plan.Id);
         var group = options.GroupOf(plan);
-        _cleanup.CleanUpQuery(group, [.. plan.ListInternalTopics(group)]);
+        var hasUnknownTopics = plan.View is not null && (plan.Outdated is not null || plan.Problem is not null);
+        _cleanup.CleanUpQuery(group, hasUnknownTopics ? null : [.. plan.ListInternalTopics(group)]);
         if (options.StateDirectory is { } directory)
         {
             _stopTasks[plan.Id] = DeleteStateAsync(
-                _stopTasks.GetValueOrDefault(plan.Id, Task.CompletedTask), new StateFolder(directory, group));
+                _stopTasks.GetValueOrDefault(plan.Id, Task.CompletedTask), directory, group);
         }
 
         // A query without saved start offsets was taken over from ksqlDB, so also clean up ksqlDB's group and topics.
@@ -289,12 +290,13 @@ internal sealed partial class ClusterHost(
     /// Completes when the query has ended. The state is deleted only then, because a query writes its state to disk as
     /// it ends.
     /// </param>
-    private async Task DeleteStateAsync(Task ending, StateFolder state)
+    private async Task DeleteStateAsync(Task ending, string directory, string group)
     {
         await ending;
         try
         {
-            state.DeleteAll();
+            UnescapedStateFolders.Rename(directory, group, stores: []);
+            new StateFolder(directory, group).DeleteAll();
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException)
         {

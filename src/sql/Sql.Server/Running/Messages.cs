@@ -11,9 +11,9 @@ internal static class Messages
     /// <param name="query">The query that the change started, if any.</param>
     public static string DescribeChange(Change change, Catalog before, Plan? query) => change switch
     {
-        _ when query?.Sink.View is not null =>
-            $"Created materialized view {query.Sink.Name}, which the query {query.Id} keeps current",
-        _ when query is not null => $"Created query with ID {query.Id}",
+        AddQuery { Sink.View: not null } add =>
+            $"Created materialized view {add.Sink.Name}, which the query {query!.Id} keeps current",
+        AddQuery => $"Created query with ID {query!.Id}",
         AddSource { Source.IsTable: true } => "Table created",
         AddSource => "Stream created",
         RemoveSource remove => $"Source `{remove.Name}` (topic: {before.Find(remove.Name).Topic}) was dropped.",
@@ -26,7 +26,7 @@ internal static class Messages
             $"System property '{setting.Name}' was set to '{Redactor.GetDisplayValue(setting.Name, setting.Value)}'.",
         AddType add => $"Type '{add.Name}' created as {add.Type}",
         RemoveType remove => $"Dropped type '{remove.Name}'",
-        _ => "Statement executed",
+        EditCatalog or RecoverQuery => "Statement executed",
     };
 
     /// <summary>

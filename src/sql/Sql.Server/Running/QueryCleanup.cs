@@ -1,4 +1,5 @@
 using System.Collections.Concurrent;
+using System.Text.RegularExpressions;
 using Microsoft.Extensions.Logging;
 using Milena.Client;
 using Milena.Model;
@@ -24,19 +25,20 @@ internal sealed partial class QueryCleanup(MilenaClient client, ISchemaRegistry 
     private readonly ConcurrentDictionary<Task, bool> _deletions = [];
 
     /// <summary>The internal topics of the queries that replayed statements terminated, by consumer group.</summary>
-    private readonly Dictionary<string, IReadOnlyList<string>> _terminatedGroups = [];
+    private readonly Dictionary<string, IReadOnlyList<string>?> _terminatedGroups = [];
 
     /// <summary>The IDs of the topics that replayed statements dropped, by topic name.</summary>
     private readonly Dictionary<string, Guid> _droppedTopics = [];
     private bool _hasCaughtUp;
 
     /// <summary>Deletes the consumer group and the internal topics of a terminated query.</summary>
-    public void CleanUpQuery(string group, IReadOnlyList<string> topics)
+    /// <param name="topics">Null for a view whose topics are unknown. They are then found by their names.</param>
+    public void CleanUpQuery(string group, IReadOnlyList<string>? topics)
     {
         if (_hasCaughtUp)
         {
             // Another node may delete them before this one does.
-            foreach (var topic in topics)
+            foreach (var topic in topics ?? [])
             {
                 client.Cluster.ExpectDeletion(topic);
             }
@@ -130,7 +132,7 @@ internal sealed partial class QueryCleanup(MilenaClient client, ISchemaRegistry 
     }
 
     private async Task DeleteLeftoversAsync(
-        Dictionary<string, IReadOnlyList<string>> groups, Dictionary<string, Guid> topics)
+        Dictionary<string, IReadOnlyList<string>?> groups, Dictionary<string, Guid> topics)
     {
         if (groups.Count + topics.Count == 0)
         {
@@ -152,8 +154,9 @@ internal sealed partial class QueryCleanup(MilenaClient client, ISchemaRegistry 
                 }
             }
 
-            foreach (var (group, internalTopics) in groups)
+            foreach (var (group, knownTopics) in groups)
             {
+                var internalTopics = knownTopics ?? FindViewTopics(group, existingTopics.Keys);
                 if (existingGroups.Contains(group) || internalTopics.Any(existingTopics.ContainsKey))
                 {
                     TrackDeletion(DeleteGroupAndTopicsAsync(group, internalTopics));
@@ -162,7 +165,7 @@ internal sealed partial class QueryCleanup(MilenaClient client, ISchemaRegistry 
         });
     }
 
-    private Task DeleteGroupAndTopicsAsync(string group, IReadOnlyList<string> topics) =>
+    private Task DeleteGroupAndTopicsAsync(string group, IReadOnlyList<string>? topics) =>
         RetryDeletionAsync(group, async () =>
         {
             try
@@ -175,7 +178,7 @@ internal sealed partial class QueryCleanup(MilenaClient client, ISchemaRegistry 
                 // Another node has deleted the group, or the query never started.
             }
 
-            foreach (var topic in topics)
+            foreach (var topic in topics ?? await ListViewTopicsAsync(group))
             {
                 client.Cluster.ExpectDeletion(topic);
 
@@ -183,6 +186,22 @@ internal sealed partial class QueryCleanup(MilenaClient client, ISchemaRegistry 
                 await DeleteIgnoringUnknownTopicAsync(() => client.Admin.DeleteTopicAsync(topic, _stopping.Token));
             }
         });
+
+    private async Task<List<string>> ListViewTopicsAsync(string group)
+    {
+        var topics = await client.Admin.ListTopicsAsync(includeInternal: true, _stopping.Token);
+        return FindViewTopics(group, topics.Select(topic => topic.Name));
+    }
+
+    private static List<string> FindViewTopics(string group, IEnumerable<string> topics)
+    {
+        var prefixed = topics.Where(topic => topic.StartsWith(group, StringComparison.Ordinal));
+        return [.. prefixed.Where(topic => ViewTopicSuffix().IsMatch(topic.AsSpan(group.Length)))];
+    }
+
+    /// <summary>It has no underscore, unlike the rest of any longer query id.</summary>
+    [GeneratedRegex(@"\A-[A-Z0-9-]+-(changelog|repartition)\z")]
+    private static partial Regex ViewTopicSuffix();
 
     private static async Task DeleteIgnoringUnknownTopicAsync(Func<Task> delete)
     {

@@ -247,7 +247,7 @@ internal sealed partial class QueryDrops(Plan plan, ProcessingLog? processingLog
 
     private DropCause? FindSkipCause(TopicPartition partition, long offset, long nextOffset)
     {
-        // Such a query commits past markers, so a single offset was a record, unless an earlier release committed.
+        // Such a query commits past markers, so a single offset was a record, unless another program committed.
         var isPastMarkers = !IsPush && Recovery.StateCheck.NeedsAllRecords(plan, partition.Topic);
         if (isPastMarkers && nextOffset == offset + 1)
         {

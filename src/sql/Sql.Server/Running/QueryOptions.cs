@@ -173,8 +173,8 @@ internal static class QueryOptions
     }
 
     /// <summary>
-    /// Reads an interval and clamps it to the valid range. Invalid values cannot be rejected, because earlier releases
-    /// accepted any value and stored queries may contain one.
+    /// Reads an interval and clamps it to the valid range. Invalid values cannot be rejected, because a stored
+    /// query may contain one.
     /// </summary>
     /// <returns>Null if the setting is missing or not an integer.</returns>
     private static TimeSpan? FindInterval(SqlSettings settings, string name, TimeSpan max)

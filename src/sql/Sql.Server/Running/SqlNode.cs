@@ -337,7 +337,7 @@ internal sealed partial class SqlNode : IAsyncDisposable
         }
 
         _host.OnCaughtUp([]);
-        await new StatementsFile(file, Engine, _host, new ViewTopics(_client), _logger).RunAsync(_stopping.Token);
+        await new StatementsFile(file, Engine, _host, _client, _options, _logger).RunAsync(_stopping.Token);
         _ready.SetResult();
     }
 

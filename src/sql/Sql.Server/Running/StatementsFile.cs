@@ -1,8 +1,11 @@
 using System.Security.Cryptography;
 using System.Text;
 using Microsoft.Extensions.Logging;
+using Milena.Client;
 using Milena.Sql.Execution;
 using Milena.Sql.Parsing;
+using Milena.Sql.Server.Migrations;
+using Milena.Sql.Server.Recovery;
 using Milena.Sql.Views;
 using Milena.TextFiles;
 
@@ -14,7 +17,7 @@ namespace Milena.Sql.Server.Running;
 /// After a restart, a query continues where it stopped.
 /// </remarks>
 internal sealed partial class StatementsFile(
-    string path, Engine engine, ClusterHost host, ViewTopics views, ILogger logger)
+    string path, Engine engine, ClusterHost host, MilenaClient client, SqlOptions options, ILogger logger)
 {
     private static readonly TimeSpan RetryBackoff = TimeSpan.FromSeconds(1);
 
@@ -50,6 +53,20 @@ internal sealed partial class StatementsFile(
 
             number++;
         }
+    }
+
+    /// <summary>
+    /// Statements from a file are planned again at every start, so a view's id includes a hash of its plan. If the plan
+    /// changes, the view gets a new consumer group and does not reuse incompatible state.
+    /// </summary>
+    /// <param name="partitions">The partition counts that the state depends on.</param>
+    public static string CreateViewId(AddQuery query, int number, string version, IEnumerable<int> partitions)
+    {
+        var view = query.View!;
+        var sources = $"{string.Join(' ', query.Expected!.Values)} {string.Join(' ', partitions)}";
+        var plan = $"{version} {view.Grace} {view.Query.TimeZone} {sources} {view.Query.Text}";
+        var hash = Convert.ToHexString(SHA256.HashData(Encoding.UTF8.GetBytes(plan)), 0, 4);
+        return $"{query.IdAt(number)}_{hash}";
     }
 
     private async Task<string> ReadFileAsync(CancellationToken cancellation)
@@ -128,42 +145,28 @@ internal sealed partial class StatementsFile(
     private async Task<AddQuery> AssignIdAndStartOffsetsAsync(
         AddQuery query, int number, CancellationToken cancellation)
     {
-        if (query.View is not { } view)
+        var views = new ViewTopics(client);
+        Guid? sinkId = null;
+        if (query.View is not null)
         {
-            return await host.AssignIdAndStartOffsetsAsync(query, number, cancellation);
+            query = await OldViews.FindInFileAsync(query, number, engine, client.Admin, options, cancellation)
+                ?? WithViewId(query, number);
+            sinkId = await views.FindTopicIdAsync(query.Sink.Topic, cancellation);
         }
 
-        // A file saves no plans. So a view that an earlier release has started is known only by its group.
-        var earlierView = view with
-        {
-            Version = SavedView.FirstVersion,
-            Query = view.Query with { HasRelease04Semantics = true },
-        };
-        var earlier = WithId(query with { View = earlierView }, number);
-        var keepsLayout = !view.IsParallel && await views.HasOffsetsAsync(GetGroup(earlier), cancellation);
-        query = keepsLayout ? earlier : WithId(query, number);
         query = await host.AssignIdAndStartOffsetsAsync(query, number, cancellation);
-        return await views.AssignStartOffsetsAsync(query, cancellation);
+        query = await views.AssignStartOffsetsAsync(query, cancellation);
+        return StartOffsets.MarkTopicIds(query, query.SourceNames.Select(engine.Find), sinkId);
     }
 
-    /// <summary>
-    /// Statements from a file are planned again at every start, so a view's id includes a hash of its plan. If the plan
-    /// changes, the view gets a new consumer group and does not reuse incompatible state.
-    /// </summary>
-    private static AddQuery WithId(AddQuery query, int number)
+    private static AddQuery WithViewId(AddQuery query, int number)
     {
         var view = query.View!;
+        var version = view.Layout == ViewLayout.Parallel ? $"{SavedView.Version} parallel" : $"{SavedView.Version}";
         var takesAnyPartitions = view is { Layout: ViewLayout.SingleTask, Grace: null };
-        var partitions = takesAnyPartitions ? "" : string.Join(' ', view.Partitions.Values);
-        var sources = $"{string.Join(' ', query.Expected!.Values)} {partitions}";
-        var version = view.IsParallel ? $"{view.Version} parallel" : $"{view.Version}";
-        var plan = $"{version} {view.Grace} {view.Query.TimeZone} {sources} {view.Query.Text}";
-        var hash = Convert.ToHexString(SHA256.HashData(Encoding.UTF8.GetBytes(plan)), 0, 4);
-        return query with { Id = $"{query.IdAt(number)}_{hash}" };
+        var id = CreateViewId(query, number, version, takesAnyPartitions ? [] : view.Partitions.Values);
+        return query with { Id = id };
     }
-
-    private string GetGroup(AddQuery view) =>
-        host.GroupOf(new Plan(view.Id!, new Streams.Topology(), view.Sink, []) { Query = view.Query });
 
     [LoggerMessage(Level = LogLevel.Warning, Message = "{File}: {Notice}")]
     private static partial void HasNotice(ILogger log, string file, string notice);

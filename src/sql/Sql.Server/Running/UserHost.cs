@@ -13,8 +13,6 @@ internal sealed class UserHost(IStreamHost host, ISchemaRegistry schemas, UserPe
 {
     public ISchemaRegistry Schemas => schemas;
 
-    public bool HasNodesWithoutEncodings => host.HasNodesWithoutEncodings;
-
     public int? PartitionsOf(string topic) => host.PartitionsOf(topic);
 
     /// <remarks><see cref="UserPermissions.Check"/> has required the right to read the topic.</remarks>

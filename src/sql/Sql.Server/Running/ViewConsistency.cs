@@ -11,7 +11,7 @@ internal sealed class ViewConsistency(Catalog catalog)
         var sources = view.Sources.DistinctBy(source => source.Topic).ToList();
         foreach (var source in sources.Where(source => ListUpstream(source.Topic).Any(MayShowHalfUpdates)))
         {
-            yield return $"{source.Name}, or a view that feeds it, runs in parallel or comes from an earlier release, "
+            yield return $"{source.Name}, or a view that feeds it, runs in parallel, "
                 + "so a read can show half of an update.";
         }
 

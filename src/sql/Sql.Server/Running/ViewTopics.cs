@@ -62,8 +62,7 @@ internal sealed class ViewTopics(MilenaClient client)
                 [.. starts.OrderBy(start => start.Key).Select(start => start.Value.Offset ?? 0)], description.Id);
         }
 
-        var sinkTopicId = await FindTopicIdAsync(query.Sink.Topic, cancellation);
-        return query with { Begins = begins, View = query.View with { TopicId = sinkTopicId } };
+        return query with { Begins = begins };
     }
 
     /// <summary>
@@ -95,9 +94,6 @@ internal sealed class ViewTopics(MilenaClient client)
 
         return false;
     }
-
-    public async Task<bool> HasOffsetsAsync(string group, CancellationToken cancellation) =>
-        (await client.Admin.ListGroupOffsetsAsync(group, cancellation)).Count > 0;
 
     /// <summary>Fetches the start and end offsets of each partition of the topics.</summary>
     /// <param name="isStable">

@@ -1,4 +1,5 @@
 using Milena.Client;
+using Milena.Model;
 using Milena.Sql.Execution;
 using Milena.Sql.Postgres.Catalogs;
 using Milena.Sql.Server.Entities;
@@ -31,6 +32,31 @@ internal sealed class QuerySummaries(Catalog catalog, IQueryView queries, QueryH
 
     private static string FormatReason(Staleness staleness) => $"The query {staleness.Predicate}.";
 
+    /// <summary>Stale results come first, because they are what a reader of the view notices.</summary>
+    private static string ChooseState(Staleness? staleness, WorkHealth? workHealth)
+    {
+        if (staleness is not null)
+        {
+            return staleness.State;
+        }
+
+        return workHealth is null ? "running" : workHealth.State.ToLowerInvariant();
+    }
+
+    /// <summary>The query's own reason comes first: it names the cause, and staleness only the effect.</summary>
+    private static string? ChooseReason(Staleness? staleness, WorkHealth? workHealth)
+    {
+        if (workHealth?.Reason is { } reason)
+        {
+            return reason;
+        }
+
+        return staleness is null ? null : FormatReason(staleness);
+    }
+
+    /// <summary>The cause of the last dropped record or, without one, of the last failed expression.</summary>
+    private static DropCause? FindLastCause(DropTotals? drops) => drops?.LastDrop ?? drops?.LastFailure;
+
     private async Task<QuerySummary> SummarizeAsync(Plan query, CancellationToken cancellation)
     {
         var (_, staleness, drops, _) = await health.CheckAsync(query, CatchUpTimeout, cancellation);
@@ -40,14 +66,13 @@ internal sealed class QuerySummaries(Catalog catalog, IQueryView queries, QueryH
             staleness = Staleness.Failed;
         }
 
-        var state = staleness?.State ?? status?.Health?.State.ToLowerInvariant() ?? "running";
         var lastError = status?.Errors.MaxBy(error => error.Timestamp);
 
         // A cause names a source and its columns.
-        var lastDrop = rights.MaySeeSources(query) ? drops?.LastDrop ?? drops?.LastFailure : null;
-        return new QuerySummary(query.Id, query.Sink.Name, state)
+        var lastDrop = rights.MaySeeSources(query) ? FindLastCause(drops) : null;
+        return new QuerySummary(query.Id, query.Sink.Name, ChooseState(staleness, status?.Health))
         {
-            Reason = status?.Health?.Reason ?? (staleness is null ? null : FormatReason(staleness)),
+            Reason = ChooseReason(staleness, status?.Health),
             Lag = drops is null ? null : await CountLagAsync(query, cancellation),
             Dropped = drops?.Dropped,
             Failed = drops?.Failed,

@@ -9,8 +9,8 @@ namespace Milena.Sql.Server.Status;
 /// <summary>Keeps the <see cref="DropNote"/> of one running task. Not thread-safe.</summary>
 /// <remarks>
 /// A dropped record of a table counts until a later record replaces its key. A view knows such keys from its state. For
-/// ksqlDB's queries and views of release 0.4.0, this class keeps them. A key that does not fit in memory, or in the
-/// note when the task moves, then counts for good, as a dropped record of a stream does.
+/// ksqlDB's queries, this class keeps them. A key that does not fit in memory, or in the note when the task moves,
+/// then counts for good, as a dropped record of a stream does.
 /// </remarks>
 internal sealed class TaskDrops(Plan query, TaskId task) : ITaskNote
 {
@@ -111,7 +111,7 @@ internal sealed class TaskDrops(Plan query, TaskId task) : ITaskNote
         // It is unknown whether a removed row was accepted. Assuming so never ends a warning too early.
         var acceptedCopies = Math.Min(-copies, _note.AcceptedFailed);
 
-        // A row that an earlier release has added was not counted.
+        // The row's failure is uncounted if the note was lost, as by a reset of the offsets.
         var failed = Math.Max(0, _note.Failed + copies + acceptedCopies);
         Update(_note with { Failed = failed, AcceptedFailed = _note.AcceptedFailed - acceptedCopies });
     }

@@ -5,10 +5,8 @@ internal static class Arithmetic
 {
     /// <param name="sign">The operator: +, -, *, / or %.</param>
     /// <param name="rejectsNull">Whether a null operand throws; otherwise the result is null.</param>
-    /// <param name="isRounded">See <see cref="Parsing.Binary.IsRounded"/>.</param>
     /// <exception cref="SqlException">The types have no such operation.</exception>
-    public static Compiled Compile(
-        string sign, Compiled left, Compiled right, bool rejectsNull = false, bool isRounded = false)
+    public static Compiled Compile(string sign, Compiled left, Compiled right, bool rejectsNull = false)
     {
         if (left.Type == SqlType.String && right.Type == SqlType.String && sign == "+")
         {
@@ -30,7 +28,7 @@ internal static class Arithmetic
         var second = ConvertOperand(right, type);
         Func<object, object, object?> calculate = type switch
         {
-            DecimalType decimalType => (x, y) => Decimals.Calculate(sign, x, y, decimalType, isRounded),
+            DecimalType decimalType => (x, y) => Decimals.Calculate(sign, x, y, decimalType),
             _ when type == SqlType.Double => (x, y) => Calculate(sign, (double)x, (double)y),
             _ when type == SqlType.Bigint => (x, y) => Calculate(sign, (long)x, (long)y),
             _ => (x, y) => Calculate(sign, (int)x, (int)y),

@@ -38,11 +38,7 @@ internal sealed class ExpressionCompiler(Scope scope, FunctionCatalog functions,
         Binary { Operator: "||" } texts => CompileCall(new Call("CONCAT", [texts.Left, texts.Right])),
         Binary { Operator: "+" or "-" or "*" or "/" or "%" } arithmetic =>
             Arithmetic.Compile(
-                arithmetic.Operator,
-                Compile(arithmetic.Left),
-                Compile(arithmetic.Right),
-                rejectsNull: isLambda,
-                arithmetic.IsRounded),
+                arithmetic.Operator, Compile(arithmetic.Left), Compile(arithmetic.Right), rejectsNull: isLambda),
         Binary comparison => CompileComparison(comparison),
         Between between => Compile(
             new Binary(
@@ -61,7 +57,8 @@ internal sealed class ExpressionCompiler(Scope scope, FunctionCatalog functions,
         Computed computed => computed.Compile([.. computed.Arguments.Select(Compile)]),
         SubQuery => throw new SqlException("A query within another works only in a SELECT that ends."),
         Star => Compile(new Literal(1)),
-        _ => throw new SqlException($"{expression.GetType().Name} cannot stand here."),
+        Lambda or Parameter or Quantified or Slice or RowOf or DefaultValue =>
+            throw new SqlException($"{expression.GetType().Name} cannot stand here."),
     };
 
     private Compiled CompileComparison(Binary comparison)

@@ -10,8 +10,8 @@ namespace Milena.Sql.Binding;
 /// <param name="Queries">The named queries of WITH.</param>
 /// <param name="Outer">The columns of the outer query; null outside of a subquery.</param>
 /// <param name="IsMaintained">
-/// Whether the steps of a view maintain this part. Stored state depends on these steps, so such a part keeps the shape
-/// that all releases have given it.
+/// Whether the steps of a view maintain this part. Stored state depends on these steps, so the shape of such a part
+/// must never change.
 /// </param>
 internal sealed record BindingScope(
     ImmutableDictionary<string, NamedQuery> Queries, OuterColumns? Outer, bool IsMaintained)
@@ -41,12 +41,6 @@ internal sealed class Binder(
     /// <summary>One entry for each reference to a stream or table.</summary>
     public IReadOnlyList<TableNode> Tables => _tables;
 
-    /// <summary>Whether an outer join's missing row is a row of nulls, as in the views of release 0.4.0.</summary>
-    public bool FillsMissingRows { get; init; }
-
-    /// <summary>Whether a subquery has handed an aggregate to an outer query.</summary>
-    public bool HasOuterAggregate { get; set; }
-
     /// <param name="isMaintained">True for a view, and false for a pull query.</param>
     /// <exception cref="SqlException">The query is invalid.</exception>
     public LogicalNode Bind(QueryExpression query, bool isMaintained) =>
@@ -56,7 +50,7 @@ internal sealed class Binder(
         BindWith(query, scope, bodyScope => BindBody(query, bodyScope));
 
     public LogicalNode BindBranch(QueryBranch branch, BindingScope scope) =>
-        branch.Select is { } select ? BindSelect(select, Ending.None, scope) : BindQuery(branch.Nested!, scope);
+        branch.Select is { } select ? BindSelect(select, OrderAndLimit.None, scope) : BindQuery(branch.Nested!, scope);
 
     /// <summary>Binds the named queries of WITH, and then the body that can read them.</summary>
     public LogicalNode BindWith(QueryExpression query, BindingScope scope, Func<BindingScope, LogicalNode> bindBody)
@@ -108,10 +102,10 @@ internal sealed class Binder(
     {
         var limit = query.Limit ?? functions.Dialect.Count(query.LimitValue);
         var offset = query.Offset ?? functions.Dialect.Count(query.OffsetValue);
-        var ending = new Ending(query.OrderBy, limit, offset);
-        if (query.Branches is [{ Select: { } only }])
+        var orderAndLimit = new OrderAndLimit(query.OrderBy, limit, offset);
+        if (query.Branches is [{ Select: { } select }])
         {
-            return BindSelect(only, ending, scope);
+            return BindSelect(select, orderAndLimit, scope);
         }
 
         var combined = BindBranch(query.Branches[0], scope);
@@ -120,10 +114,10 @@ internal sealed class Binder(
             combined = SetOperationNode.Of(branch.Operator, combined, BindBranch(branch, scope), functions.Dialect);
         }
 
-        return ending.IsEmpty ? combined : BindEnding(combined, ending, scope);
+        return orderAndLimit.IsEmpty ? combined : BindOrderAndLimit(combined, orderAndLimit, scope);
     }
 
-    private SelectNode BindSelect(Query query, Ending ending, BindingScope scope)
+    private SelectNode BindSelect(Query query, OrderAndLimit orderAndLimit, BindingScope scope)
     {
         if (query.PartitionBy.Count > 0)
         {
@@ -132,15 +126,16 @@ internal sealed class Binder(
 
         functions.CheckNames(QueryRules.GetExpressions(query));
 
-        var hasMarkers = functions.Dialect.Rules.HasStandardNames && !FillsMissingRows;
-        scope = scope with { MarkedSources = hasMarkers ? WholeRows.FindSourcesToMark(query, ending.OrderBy) : [] };
+        var rules = functions.Dialect.Rules;
+        var markedSources = rules.HasStandardNames ? WholeRows.FindSourcesToMark(query, orderAndLimit.OrderBy) : [];
+        scope = scope with { MarkedSources = markedSources };
         var usedColumns = new UsedColumns();
         var input = new FromBinder(this, scope, usedColumns).Bind(query);
-        return new SelectBinder(this, scope, usedColumns).Bind(input, query, ending);
+        return new SelectBinder(this, scope, usedColumns).Bind(input, query, orderAndLimit);
     }
 
     /// <summary>Sorts and limits the result of a set operation, or of a query in parentheses.</summary>
-    private LogicalNode BindEnding(LogicalNode rows, Ending ending, BindingScope scope)
+    private LogicalNode BindOrderAndLimit(LogicalNode rows, OrderAndLimit orderAndLimit, BindingScope scope)
     {
         var input = new ItemNode(rows) { Keys = rows.Keys };
         if (functions.Dialect.Rules.HasStandardNames)
@@ -148,9 +143,10 @@ internal sealed class Binder(
             input = input.WithColumnNames([]);
         }
 
-        var select = new SelectBinder(this, scope, new UsedColumns()).Bind(input, QueryPlanner.SelectStar, ending);
+        var select = new SelectBinder(this, scope, new UsedColumns())
+            .Bind(input, QueryPlanner.SelectStar, orderAndLimit);
 
         // The rows of a view have no order, so ORDER BY alone is only checked.
-        return scope.IsMaintained && !ending.PicksRows ? rows : select;
+        return scope.IsMaintained && !orderAndLimit.ExcludesRows ? rows : select;
     }
 }

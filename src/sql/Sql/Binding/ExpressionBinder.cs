@@ -96,7 +96,6 @@ internal sealed class ExpressionBinder(Binder binder, BindingScope scope, Scope 
             return null;
         }
 
-        binder.HasOuterAggregate = true;
         return outer.AddAggregate(call, (lifted, rows) => Aggregation.Of(lifted, rows, Functions, binder.Run).Result);
     }
 

@@ -10,7 +10,7 @@ namespace Milena.Sql.Binding;
 /// the order, so expressions find their columns by name.
 /// </param>
 /// <param name="Selectable">The columns that a star stands for.</param>
-internal abstract record LogicalNode(Scope Scope, IReadOnlyList<ScopeColumn> Selectable)
+internal closed record LogicalNode(Scope Scope, IReadOnlyList<ScopeColumn> Selectable)
 {
     /// <summary>The names of the columns that clients see as the key of a table.</summary>
     public IReadOnlyCollection<string> Keys { get; init; } = [];

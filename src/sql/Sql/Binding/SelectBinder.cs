@@ -15,12 +15,12 @@ internal sealed class SelectBinder(Binder binder, BindingScope scope, UsedColumn
     private IDialect Dialect => _functions.Dialect;
 
     /// <param name="input">The rows after FROM and WHERE.</param>
-    public SelectNode Bind(LogicalNode input, Query query, Ending ending)
+    public SelectNode Bind(LogicalNode input, Query query, OrderAndLimit orderAndLimit)
     {
         StatementBudget.Step(Sizes.PlanStep);
         var expressions = new ExpressionBinder(binder, scope, input.Scope, "SELECT");
         var list = new SelectList(query, input, expressions.Bind, _functions);
-        var sorts = ending.OrderBy.Select(list.ResolveOrdering).ToList();
+        var sorts = orderAndLimit.OrderBy.Select(list.ResolveOrdering).ToList();
         var distinctOn = BindDistinctOn(query, list, sorts);
         usedColumns.AddColumnsOf(list.AllExpressions.Concat(list.Groups));
 
@@ -61,7 +61,7 @@ internal sealed class SelectBinder(Binder binder, BindingScope scope, UsedColumn
             IsDistinct = query.IsDistinct,
             DistinctOn = distinctOn,
             Sorts = sorts,
-            Ending = ending,
+            OrderAndLimit = orderAndLimit,
         };
         return select with { Untyped = FindUntypedResults(select) };
     }
@@ -211,8 +211,8 @@ internal sealed class SelectBinder(Binder binder, BindingScope scope, UsedColumn
     private Dictionary<int, Compiled>? FindUntypedResults(SelectNode select)
     {
         // In a view, a literal is text as soon as another step follows its projection.
-        var picksRows = select.IsDistinct || select.DistinctOn.Count > 0 || select.Ending.PicksRows;
-        var hasLaterStep = picksRows || select.Values.Count > select.Columns.Count;
+        var excludesRows = select.IsDistinct || select.DistinctOn.Count > 0 || select.OrderAndLimit.ExcludesRows;
+        var hasLaterStep = excludesRows || select.Values.Count > select.Columns.Count;
         if (scope.IsMaintained && hasLaterStep)
         {
             return null;

@@ -7,14 +7,14 @@ using Milena.Sql.PullQueries;
 namespace Milena.Sql.Binding;
 
 /// <summary>The trailing clauses of a query: ORDER BY as it is written, LIMIT and OFFSET.</summary>
-internal sealed record Ending(IReadOnlyList<Ordering> OrderBy, int? Limit, int? Offset)
+internal sealed record OrderAndLimit(IReadOnlyList<Ordering> OrderBy, int? Limit, int? Offset)
 {
-    public static Ending None { get; } = new([], null, null);
+    public static OrderAndLimit None { get; } = new([], null, null);
 
     public bool IsEmpty => OrderBy.Count == 0 && Limit is null && Offset is null;
 
     /// <summary>Whether LIMIT or OFFSET can exclude rows.</summary>
-    public bool PicksRows => Limit is not null || Offset > 0;
+    public bool ExcludesRows => Limit is not null || Offset > 0;
 }
 
 /// <summary>Calls whose results are appended to the rows, one column for each.</summary>
@@ -57,7 +57,7 @@ internal sealed record SelectNode(LogicalNode Input, IReadOnlyList<ScopeColumn> 
     /// <summary>ORDER BY, with indexes into <see cref="Values"/>.</summary>
     public required IReadOnlyList<SortColumn> Sorts { get; init; }
 
-    public required Ending Ending { get; init; }
+    public required OrderAndLimit OrderAndLimit { get; init; }
 
     /// <summary>The expressions of all stages.</summary>
     public IEnumerable<Expression> GetExpressions()

@@ -142,7 +142,7 @@ internal sealed class VectorCompiler(Scope scope, FunctionCatalog functions)
     {
         Binary { Operator: "AND" or "OR" } logical => CompileAndOr(logical),
         Binary { Operator: "=" or "<>" or "<" or "<=" or ">" or ">=" } comparison => CompileComparison(comparison),
-        Binary { Operator: "+" or "-" or "*" or "/" or "%", IsRounded: false } arithmetic
+        Binary { Operator: "+" or "-" or "*" or "/" or "%" } arithmetic
             when type is { IsNumber: true } =>
             CompileArithmetic(arithmetic, type),
         Unary { Operator: "NOT" } not => ApplyKernel(Compile(not.Operand), Kernels.Not),

@@ -9,7 +9,7 @@ internal sealed record EditCatalog(IReadOnlyList<CatalogEdit> Edits) : Change
 
 /// <summary>A step of <see cref="EditCatalog"/>. It has no side effects, so a session can try it on a draft.</summary>
 /// <param name="Name">The relation or schema that it is about.</param>
-internal abstract record CatalogEdit(string Name)
+internal closed record CatalogEdit(string Name)
 {
     /// <exception cref="SqlException">The catalog does not allow the edit.</exception>
     public abstract Catalog ApplyTo(Catalog catalog);

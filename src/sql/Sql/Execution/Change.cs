@@ -4,9 +4,9 @@ namespace Milena.Sql.Execution;
 
 /// <summary>
 /// The effect of a statement on the catalog, with everything that was inferred for it. Applied by
-/// <see cref="Engine.Apply"/>.
+/// <see cref="ChangeApplier"/>.
 /// </summary>
-internal abstract record Change
+internal closed record Change
 {
     /// <summary>When the statement was written to the command topic; null if it was not read from there.</summary>
     public DateTimeOffset? WrittenAt { get; init; }
@@ -47,6 +47,10 @@ internal sealed record AddQuery(
         return $"{prefix}_{StagedNames.GetFinalName(Sink.Name)}_{number}";
     }
 
+    /// <summary>The names of the streams and tables that the query reads.</summary>
+    public IReadOnlyList<string> SourceNames =>
+        View?.Sources ?? [Query.From.Name, .. Query.Joins.Select(join => join.Source.Name)];
+
     /// <summary>
     /// The start offsets by topic; other topics are read from the beginning. Null if the settings decide at the time
     /// when the query starts.
@@ -64,28 +68,18 @@ internal sealed record AddQuery(
 
     /// <summary>
     /// Whether a stream-table join repartitions the stream instead of the table; see <see cref="JoinPartitioning.Of"/>.
-    /// False for queries without joins, and for queries saved by earlier versions.
+    /// False for queries without joins, and for those that were taken over from ksqlDB.
     /// </summary>
-    public bool MovesStreams { get; init; }
+    public bool AlignsStreamToTable { get; init; }
 
     /// <summary>Ignored if the query replaces another, whose state and topics it continues with.</summary>
     public Repartitioning Repartitioning { get; init; }
 
-    /// <summary>
-    /// Whether the query inherits <see cref="Plan.FirstSource"/> from the query that it replaces. Always false in plans
-    /// of earlier versions.
-    /// </summary>
-    public bool KeepsColumns { get; init; }
+    /// <summary>Whether the query inherits <see cref="Plan.FirstSource"/> from the query that it replaces.</summary>
+    public bool KeepsRepartitionColumns { get; init; }
 
-    /// <summary>
-    /// Whether every node must add the query to its catalog. A node that cannot plan the query then records the error
-    /// in <see cref="Plan.Problem"/>.
-    /// </summary>
-    /// <remarks>
-    /// False in plans of earlier versions: those versions skipped such a statement, so later statements may have reused
-    /// its names.
-    /// </remarks>
-    public bool BindsAll { get; init; }
+    /// <inheritdoc cref="Plan.Outdated"/>
+    public OutdatedState? Outdated { get; init; }
 
     /// <summary>Whether the query waits for RESUME before it first runs.</summary>
     public bool IsPaused { get; init; }

@@ -99,7 +99,7 @@ internal static class JoinLimits
         var haveSameKeyBytes = leftWindow!.Kind == rightWindow!.Kind
             && leftWindow.Size == rightWindow.Size
             && left.Input.Source.KeyFormat == right.Input.Source.KeyFormat;
-        var usesSourceKeys = JoinPartitioning.Of(left, right, movesStreams: true).Source is not null;
+        var usesSourceKeys = JoinPartitioning.Of(left, right, alignsStreamToTable: true).Source is not null;
         return usesSourceKeys && !haveSameKeyBytes ? "it joins windowed keys of different formats" : null;
     }
 

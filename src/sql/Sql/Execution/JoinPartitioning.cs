@@ -11,14 +11,14 @@ namespace Milena.Sql.Execution;
 /// <param name="Keys">Serializes the keys.</param>
 internal sealed record JoinPartitioning(Source? Source, ISerde<SqlKey> Keys)
 {
-    /// <param name="movesStreams">
+    /// <param name="alignsStreamToTable">
     /// Whether a stream-table join repartitions the stream instead of the table. Repartitioning the table delays its
-    /// rows, so the first stream records reach the join before them. False for queries created by earlier versions,
-    /// which keep their original behavior.
+    /// rows, so the first stream records reach the join before them. False for queries that were taken over from
+    /// ksqlDB. The query's internal topics depend on it.
     /// </param>
-    public static JoinPartitioning Of(JoinSide left, JoinSide right, bool movesStreams)
+    public static JoinPartitioning Of(JoinSide left, JoinSide right, bool alignsStreamToTable)
     {
-        if (movesStreams
+        if (alignsStreamToTable
             && !left.Input.IsTable
             && right is { Input: { IsTable: true, Partitioning: { } table }, IsKey: true })
         {

@@ -28,12 +28,17 @@ internal sealed class JoinedInput : Input
     /// The name prefix of topics and stores. Empty for the last join, whose result the query sees. Only that join can
     /// have a synthetic key column.
     /// </param>
-    /// <param name="movesStreams">
+    /// <param name="alignsStreamToTable">
     /// Whether a stream-table join repartitions the stream, not the table. See <see cref="JoinPartitioning.Of"/>.
     /// </param>
     /// <exception cref="SqlException">The join is not supported.</exception>
     public JoinedInput(
-        Input left, SourceInput right, JoinClause clause, string prefix, FunctionCatalog functions, bool movesStreams)
+        Input left,
+        SourceInput right,
+        JoinClause clause,
+        string prefix,
+        FunctionCatalog functions,
+        bool alignsStreamToTable)
     {
         _left = left;
         _right = right;
@@ -50,7 +55,7 @@ internal sealed class JoinedInput : Input
         _leftSide = new JoinSide(left, leftOperand, $"{prefix}Left", functions);
         _rightSide = new JoinSide(right, rightOperand, $"{prefix}Right", functions);
         IsForeignKeyJoin = left.IsTable && !_leftSide.IsKey;
-        _partitioning = JoinPartitioning.Of(_leftSide, _rightSide, movesStreams);
+        _partitioning = JoinPartitioning.Of(_leftSide, _rightSide, alignsStreamToTable);
         new JoinRules(_leftSide, _rightSide, clause, IsForeignKeyJoin).Check(on, _partitioning);
 
         if (IsForeignKeyJoin)

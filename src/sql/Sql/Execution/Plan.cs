@@ -36,8 +36,8 @@ internal sealed record Plan(string Id, Topology Topology, Source Sink, IReadOnly
     /// <inheritdoc cref="AddQuery.Begins"/>
     public IReadOnlyDictionary<string, TopicStart>? Begins { get; init; }
 
-    /// <inheritdoc cref="AddQuery.MovesStreams"/>
-    public bool MovesStreams { get; init; }
+    /// <inheritdoc cref="AddQuery.AlignsStreamToTable"/>
+    public bool AlignsStreamToTable { get; init; }
 
     public Repartitioning Repartitioning { get; init; }
 
@@ -73,6 +73,9 @@ internal sealed record Plan(string Id, Topology Topology, Source Sink, IReadOnly
 
     /// <summary>When a user last accepted the results with what they lack, by KEEP STATE; null for never.</summary>
     public DateTimeOffset? AcceptedAt { get; init; }
+
+    /// <summary>Set by a migration if the stored state was computed by other rules. The query then waits.</summary>
+    public OutdatedState? Outdated { get; init; }
 
     /// <summary>Null unless the query is being rebuilt.</summary>
     public Rebuild? Rebuild { get; init; }

@@ -23,30 +23,14 @@ internal sealed record SavedView(
     IReadOnlyList<string> Sources)
 {
     /// <summary>
-    /// Increment this when the planner changes a query's stores, internal topics or formats. Views saved with an
-    /// earlier version must keep their original layout.
+    /// Increment this when the planner changes a query's stores, internal topics or formats. The views of the previous
+    /// version then need a migration.
     /// </summary>
-    public const int CurrentVersion = 2;
+    public const int Version = 2;
 
-    /// <summary>The version that release 0.4.0 writes and reads.</summary>
-    public const int FirstVersion = 1;
+    public ViewLayout Layout { get; init; }
 
-    public int Version { get; init; } = CurrentVersion;
-
-    /// <summary>Whether the statement has asked for <see cref="ViewLayout.Parallel"/>.</summary>
-    public bool IsParallel { get; init; }
-
-    public ViewLayout Layout => this switch
-    {
-        { Version: FirstVersion } => ViewLayout.Partitioned,
-        { IsParallel: true } => ViewLayout.Parallel,
-        _ => ViewLayout.SingleTask,
-    };
-
-    /// <summary>The id of the sink's topic; null if it is not known.</summary>
-    public Guid? TopicId { get; init; }
-
-    /// <summary>How long a partition without records keeps windows open; null for ever, as up to 0.4.0.</summary>
+    /// <summary>How long a partition without records keeps windows open; null for ever.</summary>
     public TimeSpan? IdleTimeout { get; init; }
 
     public ViewOptions ToOptions() =>
@@ -79,17 +63,9 @@ internal sealed class PlannedView
     public IReadOnlyList<Source> Sources => [.. Plan.Sources.DistinctBy(source => source.Name)];
 
     /// <summary>The warnings of the plan, and what its layout gives up.</summary>
-    public IReadOnlyList<string> Warnings => _layout switch
-    {
-        ViewLayout.Parallel => [.. Plan.Warnings, "The view runs in parallel, so a read can show half of an update."],
-        ViewLayout.Partitioned =>
-        [
-            .. Plan.Warnings,
-            "The view comes from an earlier release, so a read can show half of an update, and a key that is in two "
-                + "partitions counts twice. Create it again.",
-        ],
-        _ => Plan.Warnings,
-    };
+    public IReadOnlyList<string> Warnings => _layout == ViewLayout.Parallel
+        ? [.. Plan.Warnings, "The view runs in parallel, so a read can show half of an update."]
+        : Plan.Warnings;
 
     /// <summary>The lines of EXPLAIN.</summary>
     public IReadOnlyList<string> Steps => [.. Plan.Explain(), .. Warnings.Select(warning => $"Warning: {warning}")];

@@ -10,7 +10,7 @@ namespace Milena.Sql.Execution;
 /// <param name="partitionsOf">
 /// Returns a topic's partition count, or null for an unknown topic. If the delegate is null, counts are not checked.
 /// </param>
-/// <param name="movesStreams">
+/// <param name="alignsStreamToTable">
 /// Whether a stream-table join repartitions the stream, not the table. See <see cref="JoinPartitioning.Of"/>.
 /// </param>
 /// <param name="alwaysRepartitions">See <see cref="Execution.Plan.AlwaysRepartitions"/>.</param>
@@ -18,7 +18,7 @@ internal sealed class Planner(
     Func<string, Source> sourceOf,
     FunctionCatalog functions,
     Func<string, int?>? partitionsOf = null,
-    bool movesStreams = true,
+    bool alignsStreamToTable = true,
     bool alwaysRepartitions = false)
 {
     public Repartitioning Repartitioning { get; init; }
@@ -339,7 +339,8 @@ internal sealed class Planner(
         for (var i = 0; i < query.Joins.Count; i++)
         {
             var right = CreateSourceInput(query.Joins[i].Source, $"KafkaTopic_{GetJoinPrefix(i)}Right");
-            var joined = new JoinedInput(input, right, query.Joins[i], GetJoinPrefix(i), functions, movesStreams);
+            var joined = new JoinedInput(
+                input, right, query.Joins[i], GetJoinPrefix(i), functions, alignsStreamToTable);
             var leftCount = partitionsOf?.Invoke(input.Source.Topic);
             var rightCount = partitionsOf?.Invoke(right.Source.Topic);
             var countsDiffer = leftCount is not null && rightCount is not null && leftCount != rightCount;

@@ -7,11 +7,11 @@ namespace Milena.Sql.Execution;
 /// Prepares the statements that start a persistent query: infers the columns and the sink, and creates the sink's
 /// topic.
 /// </summary>
-/// <param name="movesStreams">
-/// Whether a stream-table join repartitions the stream, not the table (see <see cref="JoinPartitioning.Of"/>). False
-/// for replayed statements, which also skip the checks that apply only to new statements.
+/// <param name="isReplayed">
+/// Whether ksqlDB has accepted the statement. It then skips the checks that apply only to new statements, and its
+/// stream-table joins repartition the table (see <see cref="JoinPartitioning.Of"/>).
 /// </param>
-internal sealed class QueryCreation(Catalog catalog, SqlSettings settings, IStreamHost host, bool movesStreams = true)
+internal sealed class QueryCreation(Catalog catalog, SqlSettings settings, IStreamHost host, bool isReplayed = false)
 {
     /// <summary>The prefixes of generated query ids.</summary>
     private static readonly string[] ReservedIdPrefixes = ["INSERTQUERY_", "CTAS_", "CSAS_", "CST_"];
@@ -32,7 +32,7 @@ internal sealed class QueryCreation(Catalog catalog, SqlSettings settings, IStre
     /// <exception cref="SqlException">The statement is invalid.</exception>
     public AddQuery Prepare(CreateAs create)
     {
-        if (movesStreams
+        if (!isReplayed
             && ViewRouting.FindPlannerLimitation(create.Query, catalog, settings.Functions, isPush: false)
                 is not null)
         {
@@ -58,14 +58,14 @@ internal sealed class QueryCreation(Catalog catalog, SqlSettings settings, IStre
         }
 
         var sink = InferSink(create, query, properties);
-        if (movesStreams)
+        if (!isReplayed)
         {
             sink.CheckNesting();
             new ColumnInference(host.Schemas).CheckSinkColumns(sink);
         }
 
         PrepareSinkTopic(query, sink, properties);
-        if (movesStreams)
+        if (!isReplayed)
         {
             // Skipped for replayed statements: ksqlDB has already registered the schemas, and writing the first record
             // registers them again.
@@ -76,7 +76,7 @@ internal sealed class QueryCreation(Catalog catalog, SqlSettings settings, IStre
         {
             Planned = query,
             Expected = GetSchemasBySourceName(query.From.Sources),
-            MovesStreams = movesStreams && create.Query.Joins.Count > 0,
+            AlignsStreamToTable = !isReplayed && create.Query.Joins.Count > 0,
             Repartitioning = repartitioning,
         };
     }
@@ -107,18 +107,21 @@ internal sealed class QueryCreation(Catalog catalog, SqlSettings settings, IStre
         {
             Planned = query,
             Expected = GetSchemasBySourceName([.. query.From.Sources, sink]),
-            MovesStreams = movesStreams && insert.Query.Joins.Count > 0,
+            AlignsStreamToTable = !isReplayed && insert.Query.Joins.Count > 0,
             Repartitioning = repartitioning,
         };
     }
 
     private Planner CreatePlanner(Repartitioning repartitioning) =>
-        new(catalog.Find, settings.Functions, host.PartitionsOf, movesStreams) { Repartitioning = repartitioning };
+        new(catalog.Find, settings.Functions, host.PartitionsOf, alignsStreamToTable: !isReplayed)
+        {
+            Repartitioning = repartitioning,
+        };
 
     private Repartitioning ChooseRepartitioning(Query query)
     {
         var groupsOrJoins = query.GroupBy.Count > 0 || query.Joins.Count > 0;
-        if (!movesStreams || !groupsOrJoins || catalog.Find(query.From.Name).IsTable)
+        if (isReplayed || !groupsOrJoins || catalog.Find(query.From.Name).IsTable)
         {
             return Repartitioning.AllColumns;
         }
@@ -189,7 +192,7 @@ internal sealed class QueryCreation(Catalog catalog, SqlSettings settings, IStre
     /// <exception cref="SqlException">The id is not allowed.</exception>
     private void CheckQueryId(string? id)
     {
-        if (!movesStreams || id is null)
+        if (isReplayed || id is null)
         {
             return;
         }
@@ -211,7 +214,7 @@ internal sealed class QueryCreation(Catalog catalog, SqlSettings settings, IStre
     /// <exception cref="SqlException">Two sources with different columns or formats share a topic.</exception>
     private void CheckSharedTopics(PlannedQuery query)
     {
-        if (!movesStreams)
+        if (isReplayed)
         {
             return;
         }

@@ -1,42 +1,37 @@
-using Milena.Streams;
-
 namespace Milena.Sql.Execution;
 
-/// <summary>Plans an existing query again, which only a rebuild permits: it changes the layout of the state.</summary>
+/// <summary>Builds the topology of a persistent query.</summary>
 internal static class QueryTopology
 {
-    public static Plan Replan(Plan query, Catalog catalog)
+    /// <param name="planned">What ksqlDB's planner has already made of the query; null to plan it now.</param>
+    /// <exception cref="SqlException">This node cannot plan the query.</exception>
+    public static Plan Build(Plan query, Catalog catalog, PlannedQuery? planned = null)
     {
-        if (query.Problem is not null)
-        {
-            return query;
-        }
-
         // The catalog's sources may have got further columns or other names since the query was created.
         var original = query.Inputs!.Restore(catalog);
+        var functions = query.Settings.Functions;
         if (query.View is { } saved)
         {
-            var view = PlannedView.Of(saved.Query, original, query.Settings.Functions, saved.ToOptions());
+            var view = PlannedView.Of(saved.Query, original, functions, saved.ToOptions());
             return query with { Topology = view.Write(query.Sink), Steps = view.Steps };
         }
 
-        if (!query.AlwaysRepartitions)
-        {
-            return query;
-        }
-
-        return query with { Topology = BuildRepartitioned(query, original), FirstSource = null };
-    }
-
-    private static Topology BuildRepartitioned(Plan query, Catalog catalog)
-    {
+        // The topology may retain the callback, and a full catalog would keep earlier queries from being collected.
+        var sources = new Catalog { Sources = original.Sources };
         var planner = new Planner(
-            catalog.Find, query.Settings.Functions, movesStreams: query.MovesStreams, alwaysRepartitions: true)
+            sources.Find, functions, partitionsOf: null, query.AlignsStreamToTable, query.AlwaysRepartitions)
         {
             Repartitioning = query.Repartitioning,
         };
-        var planned = planner.Plan(query.Query, into: null);
+        planned ??= planner.Plan(query.Query, query.CreatesSink ? null : query.Sink, firstSource: query.FirstSource);
         planned.Write(query.Sink);
-        return planned.Builder.Build();
+        return query with { Topology = planned.Builder.Build() };
+    }
+
+    /// <summary>Plans a query again, which only a rebuild permits: it changes the layout of the state.</summary>
+    public static Plan Replan(Plan query, Catalog catalog)
+    {
+        var mayChange = query.Problem is null && (query.View is not null || query.AlwaysRepartitions);
+        return mayChange ? Build(query with { FirstSource = null }, catalog) : query;
     }
 }

@@ -16,6 +16,8 @@ internal sealed record RecoverQuery(string Id, string Group, RecoveryStep Step) 
     /// <inheritdoc cref="Plan.AlwaysRepartitions"/>
     public bool AlwaysRepartitions { get; init; }
 
+    public bool BeginsRebuild => Step is RecoveryStep.Rebuild or RecoveryStep.Upgrade;
+
     public bool AppliesTo(Plan query)
     {
         var isNextStep = Step switch
@@ -33,8 +35,9 @@ internal sealed record RecoverQuery(string Id, string Group, RecoveryStep Step) 
         var marked = AddMarksTo(query);
         return Step switch
         {
-            RecoveryStep.Rebuild => marked with
+            RecoveryStep.Rebuild or RecoveryStep.Upgrade => marked with
             {
+                Outdated = Step == RecoveryStep.Upgrade ? null : query.Outdated,
                 Group = NewGroup!,
                 Begins = query.Begins ?? new Dictionary<string, TopicStart>(),
                 // A rebuild that has not cleared yet has never run, so the query before it may still be writing.
@@ -44,7 +47,11 @@ internal sealed record RecoverQuery(string Id, string Group, RecoveryStep Step) 
             },
             RecoveryStep.Cleared => marked with { Rebuild = query.Rebuild! with { IsCleared = true } },
             RecoveryStep.CaughtUp => marked with { Rebuild = null },
-            _ => marked with { AcceptedAt = WrittenAt },
+            _ => marked with
+            {
+                AcceptedAt = WrittenAt,
+                Outdated = query.Outdated is { CanKeepState: true } ? null : query.Outdated,
+            },
         };
     }
 
@@ -70,7 +77,15 @@ internal enum RecoveryStep
 
     /// <summary>A user accepts the state as it is.</summary>
     KeepState,
+
+    /// <summary>As <see cref="Rebuild"/>, and ends <see cref="Plan.Outdated"/>.</summary>
+    Upgrade,
 }
+
+/// <summary>Why a query must not continue with its stored state and results.</summary>
+/// <param name="Reason">A clause about the query, for the user.</param>
+/// <param name="CanKeepState">Whether the query can read that state, so that a user may accept it.</param>
+internal sealed record OutdatedState(string Reason, bool CanKeepState);
 
 /// <summary>A rebuild that is under way.</summary>
 /// <param name="Previous">The query as it ran before. It must have stopped before its results are deleted.</param>
@@ -78,13 +93,16 @@ internal sealed record Rebuild(Plan Previous, bool IsCleared = false);
 
 /// <summary>The part of a log to which a query's state belongs. It is stored in the command topic.</summary>
 /// <param name="TopicId">Empty if it is unknown.</param>
-/// <param name="Version">The text of a <see cref="Model.LogVersion"/>; null for a query of an earlier release.</param>
+/// <param name="Version">The text of a <see cref="Model.LogVersion"/>; null if only the topic id is known.</param>
 /// <param name="Starts">For each partition, the first offset that the query has read or written.</param>
 /// <param name="IsIncomplete">Whether the state also holds records that the log no longer has.</param>
 /// <param name="IsRewritten">Whether a rebuild has emptied the stream, and writes its rows again.</param>
 internal sealed record LogMark(
     Guid TopicId, string? Version, IReadOnlyList<long> Starts, bool IsIncomplete = false, bool IsRewritten = false)
 {
+    /// <summary>The mark of a topic about which nothing was saved, such as an internal topic.</summary>
+    public static LogMark Unknown { get; } = new(Guid.Empty, Version: null, Starts: []);
+
     /// <summary>Whether the present rebuild overwrites the table's rows without deleting them first.</summary>
     public bool KeepsRows { get; init; }
 

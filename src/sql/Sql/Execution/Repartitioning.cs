@@ -3,7 +3,7 @@ namespace Milena.Sql.Execution;
 /// <summary>How a query of ksqlDB's planner brings the rows of a stream together that have the same key.</summary>
 internal enum Repartitioning
 {
-    /// <summary>Repartition topics hold whole rows, as in all plans up to 0.4.0.</summary>
+    /// <summary>Repartition topics hold whole rows.</summary>
     AllColumns,
 
     /// <summary>

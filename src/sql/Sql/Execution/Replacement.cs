@@ -23,11 +23,11 @@ internal static class Replacement
     }
 
     /// <exception cref="SqlException">The query or its sink cannot replace the existing one.</exception>
-    /// <param name="isOld">
+    /// <param name="isReplayed">
     /// Whether the statement is replayed. A replayed statement was accepted under an earlier rule, so the check of
     /// stored rows is skipped.
     /// </param>
-    public static AddQuery Check(Catalog catalog, AddQuery change, bool isOld = true)
+    public static AddQuery Check(Catalog catalog, AddQuery change, bool isReplayed = true)
     {
         Check(catalog, change.Sink);
         var existingPlan = catalog.Queries.FirstOrDefault(
@@ -42,7 +42,7 @@ internal static class Replacement
         var newQuery = SelectAliases.ResolveInKeys(change.Query, currentSources);
         CheckStateIsCompatible(previousQuery, newQuery, change.Settings.Functions);
         CheckSourcesKeepNames(existingPlan);
-        if (isOld)
+        if (isReplayed)
         {
             return change;
         }
@@ -64,7 +64,7 @@ internal static class Replacement
                     + $"Drop {change.Sink.Name} first to start from the beginning.");
         }
 
-        return change.Query.GroupBy.Count > 0 ? change with { KeepsColumns = true } : change;
+        return change.Query.GroupBy.Count > 0 ? change with { KeepsRepartitionColumns = true } : change;
     }
 
     /// <exception cref="SqlException">The source cannot replace the existing one.</exception>

@@ -8,9 +8,9 @@ namespace Milena.Sql.Execution;
 /// </summary>
 internal static class SourceAlteration
 {
-    /// <param name="isOld">Whether the statement is replayed from ksqlDB.</param>
+    /// <param name="isReplayed">Whether the statement is replayed from ksqlDB.</param>
     /// <exception cref="SqlException">There is no such stream or table, or it cannot have these columns.</exception>
-    public static Source AddColumns(Catalog catalog, AlterSource change, bool isOld)
+    public static Source AddColumns(Catalog catalog, AlterSource change, bool isReplayed)
     {
         var source = catalog.Sources.GetValueOrDefault(change.Name)
             ?? throw new SqlException($"{change.Name} does not exist. SHOW STREAMS and SHOW TABLES list the names.");
@@ -38,7 +38,7 @@ internal static class SourceAlteration
         foreach (var (name, type) in change.Columns)
         {
             SourceCreation.CheckName(name);
-            if (!isOld)
+            if (!isReplayed)
             {
                 Nesting.CheckDepth(name, type);
             }

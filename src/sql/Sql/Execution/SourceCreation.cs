@@ -22,17 +22,17 @@ internal static class SourceCreation
     /// <summary>
     /// Validates the statement and builds its source. Creates the topic and registers schemas if needed.
     /// </summary>
-    /// <param name="isOld">
+    /// <param name="isReplayed">
     /// Whether the statement is replayed from ksqlDB. Its schemas are then already registered, and an unavailable
     /// registry must not prevent creating the source.
     /// </param>
     /// <param name="replaced">The source that has the name so far; null for none.</param>
     /// <exception cref="SqlException">The statement is invalid.</exception>
     public static AddSource Prepare(
-        CreateSource create, SqlSettings settings, IStreamHost host, bool isOld, Source? replaced)
+        CreateSource create, SqlSettings settings, IStreamHost host, bool isReplayed, Source? replaced)
     {
         var schemaIds = new Dictionary<string, object?>();
-        if (isOld && create.Columns.Count > 0)
+        if (isReplayed && create.Columns.Count > 0)
         {
             // ksqlDB stores the inferred columns in the statement together with the schema ids. Remove the ids, because
             // inference refuses to have both.
@@ -86,7 +86,7 @@ internal static class SourceCreation
                 "WINDOW_TYPE describes the window in a key, and no column is a key. Mark one as KEY or PRIMARY KEY.");
         }
 
-        if (!isOld)
+        if (!isReplayed)
         {
             source.CheckNesting();
         }
@@ -96,9 +96,9 @@ internal static class SourceCreation
         RowTime.Of(source);
         var encodings = new SourceEncodings(source, replaced, properties, host);
         // A replayed statement must mean the same on every node, whatever its topic holds by now.
-        source = isOld ? source : encodings.Apply();
+        source = isReplayed ? source : encodings.Apply();
         CreateTopicIfMissing(source, properties, host);
-        if (!isOld)
+        if (!isReplayed)
         {
             source.RegisterSchemas(onlyFirst: true);
             source = PinKeySchemaVersion(source);

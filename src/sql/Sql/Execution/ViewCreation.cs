@@ -72,7 +72,7 @@ internal sealed class ViewCreation(Catalog catalog, SqlSettings settings, IStrea
                 partitions,
                 sources.ConvertAll(source => source.Name))
             {
-                IsParallel = options.Layout == ViewLayout.Parallel,
+                Layout = options.Layout,
                 IdleTimeout = idleTimeout,
             },
             PlannedView = (planned, topology),

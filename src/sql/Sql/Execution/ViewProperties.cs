@@ -17,7 +17,7 @@ internal sealed partial class ViewProperties
     private const string Retention = "RETENTION_MS";
     private const long MaxGraceMs = 36_500 * TimeSpan.MillisecondsPerDay;
 
-    private static readonly TimeSpan DefaultIdleTimeout = TimeSpan.FromMinutes(5);
+    public static readonly TimeSpan DefaultIdleTimeout = TimeSpan.FromMinutes(5);
 
     private static readonly string[] MaterializedViewProperties =
         [GracePeriod, Idle, "KAFKA_TOPIC", Parallel, "PARTITIONS", "REPLICAS", Retention, TimeZone];

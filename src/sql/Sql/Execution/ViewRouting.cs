@@ -108,7 +108,7 @@ internal static class ViewRouting
             }
 
             var prefix = index == query.Joins.Count - 1 ? "" : "L_";
-            input = new JoinedInput(input, right, join, prefix, functions, movesStreams: true);
+            input = new JoinedInput(input, right, join, prefix, functions, alignsStreamToTable: true);
         }
 
         return new AggregationLimits(query, input, functions).Find(isPush);

@@ -94,8 +94,8 @@ internal sealed class DelimitedFormat : RowFormat
     }
 
     /// <summary>
-    /// Decimals are padded to the scale of their type, as in ksqlDB. Decimals in keys are not padded, so that key bytes
-    /// match those written by earlier versions.
+    /// Decimals are padded to the scale of their type, as in ksqlDB. Decimals in keys are not padded, because their
+    /// bytes must match those of the keys in existing topics.
     /// </summary>
     private string FormatValue(object value, SqlType type)
     {

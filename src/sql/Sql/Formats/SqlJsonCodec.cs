@@ -20,7 +20,7 @@ internal static class SqlJsonCodec
     /// <param name="padsDecimals">
     /// Whether to pad a decimal to its type's scale with trailing zeros that <see cref="decimal"/> cannot store. Record
     /// values need the padding, because Connect's converters infer the scale from the text. Keys must not be padded, so
-    /// that their bytes match those stored by earlier versions.
+    /// that their bytes match those of the keys in existing topics.
     /// </param>
     public static void Write(Utf8JsonWriter writer, object? value, SqlType type, bool padsDecimals = false)
     {

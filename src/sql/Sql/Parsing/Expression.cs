@@ -1,7 +1,7 @@
 namespace Milena.Sql.Parsing;
 
 /// <summary>A parsed expression.</summary>
-internal abstract record Expression
+internal closed record Expression
 {
     /// <summary>The direct subexpressions.</summary>
     public virtual IEnumerable<Expression> Parts => [];
@@ -44,12 +44,6 @@ internal sealed record Unary(string Operator, Expression Operand) : Expression
 /// <summary>Arithmetic, comparison, AND, OR, and string concatenation.</summary>
 internal sealed record Binary(string Operator, Expression Left, Expression Right) : Expression
 {
-    /// <summary>
-    /// Whether a decimal result is rounded to the 28 digits of <see cref="decimal"/>. True for queries that were
-    /// created by earlier versions.
-    /// </summary>
-    public bool IsRounded { get; init; }
-
     public override IEnumerable<Expression> Parts => [Left, Right];
 }
 

@@ -57,7 +57,7 @@ internal static class ExpressionRewriter
             ArrayOf array => new ArrayOf([.. array.Items.Select(Rewrite)]),
             MapOf map => new MapOf([.. map.Entries.Select(entry => (Rewrite(entry.Key), Rewrite(entry.Value)))]),
             StructOf fields => new StructOf([.. fields.Fields.Select(field => (field.Name, Rewrite(field.Value)))]),
-            _ => expression,
+            Literal or ColumnReference or Parameter or Star or DefaultValue => expression,
         };
 
         Expression Rewrite(Expression part) => part.Replace(replace);

@@ -49,7 +49,7 @@ internal static class ExpressionText
         MapOf map => $"MAP({string.Join(", ", map.Entries.Select(entry => $"{Of(entry.Key)}:={Of(entry.Value)}"))})",
         StructOf fields =>
             $"STRUCT({string.Join(", ", fields.Fields.Select(field => $"{field.Name}:={Of(field.Value)}"))})",
-        _ => throw new InvalidOperationException(expression.GetType().Name),
+        DefaultValue => "DEFAULT",
     };
 
     /// <summary>Formats a literal so that equal numbers of different types get different texts.</summary>

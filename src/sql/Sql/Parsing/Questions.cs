@@ -1,7 +1,7 @@
 namespace Milena.Sql.Parsing;
 
 /// <summary>A read-only statement.</summary>
-internal abstract record ReadOnlyStatement : Statement;
+internal closed record ReadOnlyStatement : Statement;
 
 /// <summary>What a SHOW statement without options can list.</summary>
 internal enum Listed

@@ -54,3 +54,6 @@ internal enum BoundKind
 internal sealed record Frame(FrameUnit Unit, FrameBound Start, FrameBound End);
 
 internal sealed record FrameBound(BoundKind Kind, Expression? Offset);
+
+/// <summary>The keyword DEFAULT in the place of a column's value.</summary>
+internal sealed record DefaultValue : Expression;

@@ -1,7 +1,7 @@
 namespace Milena.Sql.Parsing;
 
 /// <summary>A statement as it was written.</summary>
-internal abstract record Statement
+internal closed record Statement
 {
     /// <summary>The statement's text, without the semicolon.</summary>
     public string Text { get; set; } = "";
@@ -172,3 +172,6 @@ internal sealed record Query(
     /// </summary>
     public IReadOnlyList<IReadOnlyList<int>>? GroupingSets { get; init; }
 }
+
+/// <summary>A statement that only another dialect has. That dialect's project defines and runs it.</summary>
+internal abstract record DialectStatement : Statement;

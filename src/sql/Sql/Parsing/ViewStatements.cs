@@ -13,12 +13,6 @@ internal sealed record ViewQuery(string Text, bool IsPostgres)
     public string SearchPath { get; init; } = "public";
 
     /// <summary>
-    /// Whether the jsonb values 1.0 and 1 differ, and the first alternative of a regular expression wins, as in release
-    /// 0.4.0. The state and keys of its views depend on that.
-    /// </summary>
-    public bool HasRelease04Semantics { get; init; }
-
-    /// <summary>
     /// What the names in the text mean. Null if they are looked up: for a saved view, in the schema public and
     /// without plain views.
     /// </summary>

@@ -18,7 +18,7 @@ internal sealed class RelationPlanner(FunctionCatalog functions, Run run)
         TableNode table => table.Reader.Rows,
         SystemTableNode table => table.Rows,
         ComputedRowsNode computed => PlanComputedRows(computed),
-        _ => new FromPlanner(this, functions, run).Plan(node),
+        ItemNode or FilterNode or JoinNode or UsingNode => new FromPlanner(this, functions, run).Plan(node),
     };
 
     /// <summary>Makes the expressions that hold this subquery run it.</summary>

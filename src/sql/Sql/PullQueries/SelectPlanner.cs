@@ -111,18 +111,18 @@ internal sealed class SelectPlanner(SelectNode select, FunctionCatalog functions
             return AddStep(rows, source => RowSorter.FirstOfEachAsync(source, distinctOn, order, run));
         }
 
-        var neededRows = (long?)select.Ending.Limit + (select.Ending.Offset ?? 0);
+        var neededRows = (long?)select.OrderAndLimit.Limit + (select.OrderAndLimit.Offset ?? 0);
         return AddStep(rows, source => RowSorter.SortAsync(source, order, neededRows, run));
     }
 
     private Relation PlanOffsetAndLimit(Relation rows)
     {
-        if (select.Ending.Offset is { } offset)
+        if (select.OrderAndLimit.Offset is { } offset)
         {
             rows = AddStep(rows, source => source.Read().Skip(offset));
         }
 
-        if (select.Ending.Limit is { } limit)
+        if (select.OrderAndLimit.Limit is { } limit)
         {
             rows = AddStep(rows, source => source.Read().Take(limit));
         }

@@ -219,14 +219,10 @@ internal static class Decimals
 
     /// <param name="operation">+, -, *, / or %.</param>
     /// <param name="type">The type of the result. A quotient is rounded to its scale.</param>
-    /// <param name="isRounded">
-    /// Whether two <see cref="decimal"/> operands give a result that is rounded to 28 digits.
-    /// </param>
     /// <exception cref="ArithmeticException">The result does not fit the type, or the divisor is zero.</exception>
-    public static object Calculate(
-        string operation, object left, object right, DecimalType type, bool isRounded = false)
+    public static object Calculate(string operation, object left, object right, DecimalType type)
     {
-        if (left is decimal x && right is decimal y && (isRounded || CanCalculateAsDecimal(operation, x, y, type)))
+        if (left is decimal x && right is decimal y && CanCalculateAsDecimal(operation, x, y, type))
         {
             return Fit(CalculateNarrow(operation, x, y), type);
         }

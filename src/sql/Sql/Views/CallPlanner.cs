@@ -91,16 +91,10 @@ internal sealed class CallPlanner(ViewNode input, ViewContext context)
         return _argumentsByText[key];
     }
 
-    /// <summary>Stored state depends on which calls share a multiset. In release 0.4.0, each has its own.</summary>
+    /// <summary>Calls with the same arguments share a multiset. Stored state depends on that.</summary>
     private int ChooseDistinctMultiset(Compiled[] arguments, AggregateSlot slot)
     {
-        var own = slot.Multiset + 1;
-        if (context.Options.Layout == ViewLayout.Partitioned)
-        {
-            return own;
-        }
-
-        _distinctMultisetsByArguments.TryAdd(arguments, own);
+        _distinctMultisetsByArguments.TryAdd(arguments, slot.Multiset + 1);
         return _distinctMultisetsByArguments[arguments];
     }
 

@@ -14,7 +14,7 @@ internal sealed record HopSlices(int TimeColumn, long SliceMs)
     /// <param name="assignWindows">Plans the step that repeats each row, and appends the start of a window.</param>
     public ViewNode Plan(ViewNode input, Func<ViewNode, ViewNode> assignWindows, ViewContext context)
     {
-        if (!input.IsAppendOnly || context.Options.Layout == ViewLayout.Partitioned)
+        if (!input.IsAppendOnly)
         {
             return assignWindows(input);
         }

@@ -18,7 +18,8 @@ internal sealed class SelectStep(SelectNode select, Correlation? correlation, Vi
     private readonly List<(Expression Value, ScopeColumn Column)> _carried = correlation?.CarriedColumns ?? [];
 
     private bool GroupsRanksOrLimits =>
-        select is not { Grouping: null, Windows: null, IsDistinct: false, DistinctOn: [], Ending.PicksRows: false };
+        select is not { Grouping: null, Windows: null, IsDistinct: false, DistinctOn: [] }
+        || select.OrderAndLimit.ExcludesRows;
 
     /// <returns>A node with the result columns, followed by the hidden correlation columns.</returns>
     public ViewNode Plan(ViewNode input)
@@ -45,9 +46,10 @@ internal sealed class SelectStep(SelectNode select, Correlation? correlation, Vi
             rows = _orderSteps.PlanTopN(rows, key, select.Sorts, limit: 1, Ranking.RowNumber, detail);
         }
 
-        if (select.Ending.PicksRows)
+        if (select.OrderAndLimit.ExcludesRows)
         {
-            var detail = PlanText.FormatClause("by", select.Ending.OrderBy.Select(ordering => ordering.Value), input);
+            var sortValues = select.OrderAndLimit.OrderBy.Select(ordering => ordering.Value);
+            var detail = PlanText.FormatClause("by", sortValues, input);
             rows = PlanLimit(rows, correlationKey, detail);
         }
 
@@ -102,7 +104,7 @@ internal sealed class SelectStep(SelectNode select, Correlation? correlation, Vi
     {
         var isCorrelated = correlation is { HasConditions: true };
         var isGlobal = isCorrelated && grouping.Groups.Count == 0;
-        var mayHaveNoRow = select.Having is not null || select.Ending is { Offset: > 0 } or { Limit: 0 };
+        var mayHaveNoRow = select.Having is not null || select.OrderAndLimit is { Offset: > 0 } or { Limit: 0 };
         var hasCorrelatedSets = isCorrelated && grouping.Sets is not null;
         var mayLoseGlobalRow = isGlobal && mayHaveNoRow;
         if (hasCorrelatedSets || mayLoseGlobalRow)
@@ -209,9 +211,10 @@ internal sealed class SelectStep(SelectNode select, Correlation? correlation, Vi
 
     private ViewNode PlanLimit(ViewNode input, int[] key, string detail)
     {
-        var offset = select.Ending.Offset ?? 0;
+        var offset = select.OrderAndLimit.Offset ?? 0;
+        var limit = select.OrderAndLimit.Limit ?? int.MaxValue;
         var top = _orderSteps.PlanTopN(
-            input, key, select.Sorts, (long)(select.Ending.Limit ?? int.MaxValue) + offset, Ranking.RowNumber, detail);
+            input, key, select.Sorts, (long)limit + offset, Ranking.RowNumber, detail);
         var isPastOffset =
             new RowValue(new Compiled(SqlType.Boolean, row => (long)row[input.Width]! > offset), [input.Width]);
         return offset == 0 ? top : top.Where(isPastOffset, $"Skip {offset}");

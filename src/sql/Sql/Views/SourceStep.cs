@@ -1,4 +1,3 @@
-using Milena.Client;
 using Milena.Sql.Analysis;
 using Milena.Sql.Execution;
 using Milena.Sql.Formats;
@@ -77,10 +76,8 @@ internal static class SourceStep
         var format = topology.CreateRowCodec(node);
         var partitions = topology.CountTasks(source);
         var (records, index) = topology.ReadSource(source);
-        var keepsLatestRows = source.IsTable && context.Options.Layout != ViewLayout.Partitioned;
-        var decoded = records.ProcessValues(
-            () => new RowReader(source, index, node, context.FailsOnUnreadable, marksUnreadable: keepsLatestRows));
-        if (keepsLatestRows)
+        var decoded = records.ProcessValues(() => new RowReader(source, index, node, context.FailsOnUnreadable));
+        if (source.IsTable)
         {
             var table = new TableLayout<object?[]>(source.Topic, partitions, topology.NewTableName(), format)
             {
@@ -90,17 +87,6 @@ internal static class SourceStep
                 HasOneWriter = source.IsMaintained,
             };
             return decoded.ToLatestRows(table);
-        }
-
-        if (source.IsTable)
-        {
-            var store = new Materialized<byte[], object?[]>
-            {
-                Name = topology.NewTableName(),
-                Keys = Serdes.For<byte[]>(),
-                Values = format,
-            };
-            return decoded.ToTable(store).ToRelation(partitions, (_, row) => row, format);
         }
 
         var appended = decoded.ToRelation(partitions, format);
@@ -117,12 +103,11 @@ internal static class SourceStep
     }
 
     /// <summary>
-    /// Converts each record to a row. An unreadable record is reported; in a table, it acts as a tombstone for its key.
+    /// Converts each record to a row. An unreadable record is reported. In a table, it becomes
+    /// <see cref="UnreadableRow"/>, which acts as a tombstone for its key.
     /// </summary>
     /// <param name="index">The position of this source's value among the record's decoded values.</param>
-    /// <param name="marksUnreadable">Whether such a record becomes <see cref="UnreadableRow"/>, and not null.</param>
-    private sealed class RowReader(
-        Source source, int index, ViewNode node, bool failsOnUnreadable, bool marksUnreadable)
+    private sealed class RowReader(Source source, int index, ViewNode node, bool failsOnUnreadable)
         : Processor<byte[], DecodedValue[], byte[], object?[]>
     {
         private readonly RowFormat _keyFormat = source.CreateKeyFormat();
@@ -177,8 +162,8 @@ internal static class SourceStep
 
         private object?[]? DropRecord(RowProblem problem)
         {
-            RowProblems.Report(problem with { IsCountedInState = marksUnreadable });
-            return marksUnreadable ? UnreadableRow : null;
+            RowProblems.Report(problem with { IsCountedInState = source.IsTable });
+            return source.IsTable ? UnreadableRow : null;
         }
 
         private object?[] ReadKey(in Record<byte[], DecodedValue[]> record, object?[] row)

@@ -4,17 +4,14 @@ namespace Milena.Sql.Views;
 internal enum ViewLayout
 {
     /// <summary>
-    /// The layout of release 0.4.0: a task for each partition, and a repartition topic before each step with state.
-    /// Each partition of a table has its own rows.
-    /// </summary>
-    Partitioned,
-
-    /// <summary>As <see cref="Partitioned"/>, but a table's records first go to the task of their key.</summary>
-    Parallel,
-
-    /// <summary>
     /// One task reads all partitions, so that a commit never holds half of an update. A view that only filters and
     /// maps streams keeps a task for each partition, because no record's results leave its task.
     /// </summary>
     SingleTask,
+
+    /// <summary>
+    /// A task for each partition, and a repartition topic before each step with state. A table's records first go to
+    /// the task of their key.
+    /// </summary>
+    Parallel,
 }

@@ -101,12 +101,7 @@ internal sealed class ViewPlan
         var ranks = new RankLimits();
         try
         {
-            var binder = new Binder(find, _ => true, functions, run)
-            {
-                FillsMissingRows = options.Layout == ViewLayout.Partitioned,
-            };
-            var plan = binder.Bind(query, isMaintained: true);
-            RejectOuterAggregates(binder, options);
+            var plan = new Binder(find, _ => true, functions, run).Bind(query, isMaintained: true);
             RejectChangingValues(query, functions);
             var context = new ViewContext(functions, options, run, ranks);
             var results = new ViewPlanner(context).Plan(plan, correlation: null);
@@ -259,18 +254,6 @@ internal sealed class ViewPlan
     private static bool IsVolatile(Call call, FunctionCatalog functions) =>
         call is { Name: "RANDOM" or "UUID" or "UNIX_DATE" or "UNIX_TIMESTAMP", Arguments: [] }
         || functions.Dialect.Views.IsVolatile(call);
-
-    /// <summary>
-    /// Release 0.4 plans such a text with other steps, so the state and rows of a stored view must not be continued.
-    /// </summary>
-    private static void RejectOuterAggregates(Binder binder, ViewOptions options)
-    {
-        if (binder.HasOuterAggregate && options.Layout == ViewLayout.Partitioned)
-        {
-            throw ViewContext.CreateUnsupportedError(
-                "an aggregate of outer columns in a subquery", "Create the view again once all nodes are upgraded.");
-        }
-    }
 
     private static void RejectChangingValues(QueryExpression query, FunctionCatalog functions)
     {

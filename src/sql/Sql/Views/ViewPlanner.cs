@@ -23,7 +23,7 @@ internal sealed class ViewPlanner(ViewContext context)
         // The items that read no table are computed as a whole, and do not get here.
         ComputedRowsNode => throw ViewContext.CreateUnsupportedError(
             "a subquery in VALUES or in the arguments of a function in FROM", "Select from the subquery itself."),
-        _ => new FromStep(this, context).Plan(node, correlation),
+        ItemNode or FilterNode or JoinNode or UsingNode => new FromStep(this, context).Plan(node, correlation),
     };
 
     public void PlanSubqueriesOf(LogicalNode node)

@@ -28,8 +28,8 @@ internal readonly record struct Origin(int Writer, long LimitMs)
     private const int SizeWithLimit = LimitPosition + sizeof(long);
 
     /// <returns>
-    /// Null if the record has no origin header for this topic. Older versions of the library add none, but may pass on
-    /// the header of an upstream topic.
+    /// Null if the record has no origin header for this topic. Other writers add none, but may pass on the header of
+    /// an upstream topic.
     /// </returns>
     public static Origin? ExtractFromHeaders(TimedTopic topic, ref IReadOnlyList<KeyValuePair<string, byte[]?>> headers)
     {

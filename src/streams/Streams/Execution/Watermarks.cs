@@ -60,8 +60,8 @@ internal sealed class Watermarks(IReadOnlyList<TimedTopic> topics)
     }
 
     /// <summary>
-    /// Restores the committed watermarks. Commits of earlier versions have none, so the watermarks then start at the
-    /// task's stream time.
+    /// Restores the committed watermarks. If the commit has none, as with Kafka Streams, they start at the task's
+    /// stream time.
     /// </summary>
     public void Open(StepTimes times)
     {

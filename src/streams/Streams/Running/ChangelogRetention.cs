@@ -30,10 +30,7 @@ internal static partial class ChangelogRetention
         ];
     }
 
-    /// <summary>
-    /// Removes the retention limits from topics that an earlier version or Kafka Streams created. A rejection is
-    /// logged.
-    /// </summary>
+    /// <summary>Removes retention limits, such as Kafka Streams gives its topics. A rejection is logged.</summary>
     /// <exception cref="ClientException">The cluster does not respond.</exception>
     public static async Task RemoveLimitsAsync(
         ApplicationSetup setup, IReadOnlyCollection<string> existing, CancellationToken cancellation)

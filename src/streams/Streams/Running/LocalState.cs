@@ -175,6 +175,15 @@ internal sealed partial class LocalState(ApplicationSetup setup)
             return null;
         }
 
+        try
+        {
+            UnescapedStateFolders.Rename(directory, setup.ApplicationId, setup.Topology.Stores.Keys);
+        }
+        catch (Exception e) when (e is IOException or UnauthorizedAccessException)
+        {
+            NotUsed(setup.Logger, setup.ApplicationId, "its tasks", e.Message);
+        }
+
         return new StateFolder(directory, setup.ApplicationId);
     }
 

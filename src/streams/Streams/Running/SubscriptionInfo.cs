@@ -25,8 +25,7 @@ internal sealed record SubscriptionInfo(
     /// line 3  the tasks with copies, as "0_1 0_2"
     /// line 4  the tasks whose copies are ready, followed by the tags
     /// </code>
-    /// The tags share line 4, because older versions require exactly four lines. Those versions ignore words that are
-    /// not task ids.
+    /// A reader requires exactly four lines, and ignores the words that it does not know.
     /// </remarks>
     public byte[] Write()
     {

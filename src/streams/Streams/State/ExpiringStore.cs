@@ -6,8 +6,8 @@ namespace Milena.Streams;
 internal abstract class ExpiringStore(WindowEntries entries, Changelog? changelog)
 {
     /// <summary>
-    /// Changelog records are kept a day longer than their windows, because earlier versions wrote session records with
-    /// timestamps before the session's end.
+    /// Changelog records are kept a day longer than their windows, because a stored session record may have a timestamp
+    /// before the session's end.
     /// </summary>
     private const long MarginMs = TimeSpan.MillisecondsPerDay;
 

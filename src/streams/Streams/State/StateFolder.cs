@@ -22,7 +22,10 @@ internal sealed class StateFolder(string directory, string applicationId)
     private const string EntriesFile = "entries";
     private const string ChecksumFile = "checksum";
 
-    private readonly string _path = Path.Combine(directory, $"{FileNames.ToPortable(applicationId)}.state");
+    private readonly string _path = GetPath(directory, applicationId);
+
+    public static string GetPath(string directory, string applicationId) =>
+        Path.Combine(directory, $"{FileNames.ToPortable(applicationId)}.state");
 
     /// <summary>Tests whether a directory can be created and written, and leaves nothing behind.</summary>
     public static bool IsWritable(string directory)
@@ -48,14 +51,8 @@ internal sealed class StateFolder(string directory, string applicationId)
     /// <summary>Finds the saved partitions of the given stores.</summary>
     public IEnumerable<(string Store, int Partition)> FindSaved(IEnumerable<string> stores)
     {
-        var storesByFolderName = new Dictionary<string, string>();
-        foreach (var store in stores)
-        {
-            storesByFolderName[store] = store;
-            storesByFolderName[FileNames.ToPortable(store)] = store;
-        }
-
-        foreach (var folder in FindRoots().SelectMany(Directory.GetDirectories))
+        var storesByFolderName = stores.Distinct().ToDictionary(FileNames.ToPortable);
+        foreach (var folder in ListFolders())
         {
             var name = Path.GetFileName(folder);
             var dash = name.LastIndexOf('-');
@@ -108,13 +105,12 @@ internal sealed class StateFolder(string directory, string applicationId)
     public async Task<StoreCheckpoint?> TakeAsync(
         IPersistentStore store, int partition, Func<StoreCheckpoint, Task<bool>> isUsable)
     {
-        var saved = FindFolder(store, partition);
-        if (saved is null)
+        var saved = GetStorePath(store, partition);
+        if (!Directory.Exists(saved))
         {
             return null;
         }
 
-        Directory.CreateDirectory(_path);
         var folder = CreateTemporaryPath();
         Directory.Move(saved, folder);
         try
@@ -155,7 +151,7 @@ internal sealed class StateFolder(string directory, string applicationId)
     /// <summary>Deletes the stores that were saved before a time, and what killed processes have left.</summary>
     public void DeleteOlder(DateTimeOffset time)
     {
-        foreach (var folder in FindRoots().SelectMany(Directory.GetDirectories))
+        foreach (var folder in ListFolders())
         {
             if (Directory.GetLastWriteTimeUtc(folder) < time)
             {
@@ -164,20 +160,7 @@ internal sealed class StateFolder(string directory, string applicationId)
         }
     }
 
-    public void DeleteAll() => FindRoots().ForEach(DeleteIfExists);
-
-    /// <summary>
-    /// Finds a folder by its exact name. On a case-insensitive file system, the path alone could match another name.
-    /// </summary>
-    private static string? FindFolderByExactName(string parent, string name)
-    {
-        if (!Directory.Exists(Path.Combine(parent, name)))
-        {
-            return null;
-        }
-
-        return Directory.EnumerateDirectories(parent).FirstOrDefault(folder => Path.GetFileName(folder) == name);
-    }
+    public void DeleteAll() => DeleteIfExists(_path);
 
     private static FileStream OpenEntriesFile(string folder, FileMode mode) =>
         new(Path.Combine(folder, EntriesFile), mode, FileAccess.ReadWrite, FileShare.None, bufferSize: 1 << 16);
@@ -198,25 +181,7 @@ internal sealed class StateFolder(string directory, string applicationId)
         }
     }
 
-    /// <summary>Finds the folder of releases up to 0.4.0, which did not escape application and store names.</summary>
-    private string? FindLegacyRoot() => FindFolderByExactName(directory, $"{applicationId}.state");
-
-    private List<string> FindRoots()
-    {
-        string[] roots = [_path, FindLegacyRoot() ?? _path];
-        return [.. roots.DistinctBy(root => Path.GetFileName(root)).Where(Directory.Exists)];
-    }
-
-    private string? FindFolder(IPersistentStore store, int partition)
-    {
-        var path = GetStorePath(store, partition);
-        if (Directory.Exists(path))
-        {
-            return path;
-        }
-
-        return FindLegacyRoot() is { } root ? FindFolderByExactName(root, $"{store.Name}-{partition}") : null;
-    }
+    private string[] ListFolders() => Directory.Exists(_path) ? Directory.GetDirectories(_path) : [];
 
     private string GetStorePath(IPersistentStore store, int partition) =>
         Path.Combine(_path, $"{FileNames.ToPortable(store.Name)}-{partition}");

@@ -4,7 +4,7 @@ namespace Milena.Streams;
 /// Defines how records are grouped into windows by timestamp. For sessions, whose bounds depend on the records, use
 /// <see cref="SessionWindows"/>.
 /// </summary>
-public abstract record Windows
+public closed record Windows
 {
     private protected Windows(TimeSpan grace)
     {

@@ -92,5 +92,5 @@ public sealed class ConcurrentStatementTests(BrokerFixture broker) : IClassFixtu
     }
 
     private static void Apply(Engine engine, (Statement Statement, byte[] Plan) saved) =>
-        engine.Apply(SavedPlan.Read(saved.Plan, saved.Statement), 7, saved.Statement.Text);
+        engine.Apply(SavedPlan.Read(saved.Plan, saved.Statement, engine), 7, saved.Statement.Text);
 }

@@ -181,30 +181,13 @@ public sealed class ViewStatementTests : IDisposable
     }
 
     [Theory]
-    [InlineData(false, 1)]
-    [InlineData(true, 0)]
-    public void A_view_of_an_earlier_release_keeps_its_equality_of_jsonb(bool isEarlier, int rows)
+    [InlineData("SELECT n FROM s WHERE to_jsonb(n) = '9.0'")]
+    [InlineData("SELECT n FROM (SELECT n FROM s ORDER BY to_jsonb(n) LIMIT 1) smallest WHERE n = 9")]
+    public void A_view_compares_jsonb_by_value(string query)
     {
-        const string Statement = "CREATE MATERIALIZED VIEW x AS SELECT n FROM s WHERE to_jsonb(n) = '2.0'";
-        var create = (CreateView)_engine.Parse(Statement)[0];
-        _engine.Execute(create with { Query = create.Query with { HasRelease04Semantics = isEarlier } });
-        Run("INSERT INTO s (n) VALUES (2);");
-        Assert.Equal(rows, _host.Records.Count(record => record.Topic == "X"));
-    }
-
-    [Theory]
-    [InlineData(false, 1)]
-    [InlineData(true, 0)]
-    public void A_view_of_an_earlier_release_keeps_its_order_of_jsonb(bool isEarlier, int rows)
-    {
-        const string Statement = """
-            CREATE MATERIALIZED VIEW x AS
-            SELECT n FROM (SELECT n FROM s ORDER BY to_jsonb(n) LIMIT 1) smallest WHERE n = 9
-            """;
-        var create = (CreateView)_engine.Parse(Statement)[0];
-        _engine.Execute(create with { Query = create.Query with { HasRelease04Semantics = isEarlier } });
+        Run($"CREATE MATERIALIZED VIEW x AS {query};");
         Run("INSERT INTO s (n) VALUES (10); INSERT INTO s (n) VALUES (9);");
-        Assert.Equal(rows, _host.Records.Count(record => record.Topic == "X"));
+        Assert.Single(_host.Records, record => record.Topic == "X");
     }
 
     public void Dispose() => _host.Dispose();

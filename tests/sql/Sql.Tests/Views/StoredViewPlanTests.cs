@@ -16,7 +16,7 @@ namespace Milena.Sql.Tests.Views;
 
 /// <summary>
 /// A stored view is planned from its text at each start, and continues with its state. So each query of
-/// <c>stored-plans.txt</c> must keep the steps, row layouts, keys and names that release 0.4 gives it.
+/// <c>stored-plans.txt</c> must keep the steps, row layouts, keys and names that it has in both layouts.
 /// </summary>
 public sealed class StoredViewPlanTests
 {
@@ -39,7 +39,9 @@ public sealed class StoredViewPlanTests
         var changed = new List<string>();
         foreach (var parts in lines.Select(line => line.Split(' ', 3)))
         {
-            var description = Describe(PlanView(engine, parts[2], isPostgres: parts[1] == "postgres"));
+            var plans = Enum.GetValues<ViewLayout>()
+                .Select(layout => PlanView(engine, parts[2], isPostgres: parts[1] == "postgres", layout));
+            var description = string.Join('\n', plans.Select(Describe));
             var hash = Convert.ToHexString(SHA256.HashData(Encoding.UTF8.GetBytes(description)))[..8];
             if (hash != parts[0])
             {
@@ -51,14 +53,6 @@ public sealed class StoredViewPlanTests
         Assert.True(lines.Count > 100);
     }
 
-    [Fact]
-    public void A_view_that_release_0_4_has_computed_wrongly_is_not_continued()
-    {
-        var error = Assert.Throws<SqlException>(
-            () => PlanView(CreateEngine(), "SELECT (SELECT sum(u.v)) FROM u", isPostgres: true));
-        Assert.Contains("an aggregate of outer columns", error.Message, StringComparison.Ordinal);
-    }
-
     private static Engine CreateEngine()
     {
         using var host = new TestHost();
@@ -67,13 +61,13 @@ public sealed class StoredViewPlanTests
         return engine;
     }
 
-    private static ViewPlan PlanView(Engine engine, string sql, bool isPostgres)
+    private static ViewPlan PlanView(Engine engine, string sql, bool isPostgres, ViewLayout layout)
     {
         IDialect dialect = isPostgres ? new PgDialect(PlainSession.Of(engine.Catalog)) : KsqlDialect.Instance;
         var select = isPostgres ? PgParser.ParseSelect(sql) : (Select)engine.Parse($"{sql};")[0];
         var partitions = new Dictionary<string, int> { ["s"] = 2, ["r"] = 3, ["u"] = 2 };
         var query = new ViewQuery(sql, isPostgres);
-        var saved = new SavedView(query, TimeSpan.FromSeconds(5), MovesKeys: true, partitions, []) { Version = 1 };
+        var saved = new SavedView(query, TimeSpan.FromSeconds(5), MovesKeys: true, partitions, []) { Layout = layout };
         return ViewPlan.Of(
             select.Expression!,
             FunctionCatalog.Standard.With(dialect),

@@ -20,7 +20,7 @@ public sealed class ViewOracleTests
     /// <summary>Most queries get the layout of new views.</summary>
     private static readonly ViewLayout[] Layouts =
     [
-        ViewLayout.SingleTask, ViewLayout.Partitioned, ViewLayout.SingleTask, ViewLayout.Parallel,
+        ViewLayout.SingleTask, ViewLayout.Parallel, ViewLayout.SingleTask, ViewLayout.Parallel,
         ViewLayout.SingleTask,
     ];
 
@@ -45,7 +45,7 @@ public sealed class ViewOracleTests
     public void Views_of_edge_case_queries_match_their_pull_queries(string sql)
     {
         CompareQuery(sql, ViewLayout.SingleTask);
-        CompareQuery(sql, ViewLayout.Partitioned);
+        CompareQuery(sql, ViewLayout.Parallel);
     }
 
     [Theory]

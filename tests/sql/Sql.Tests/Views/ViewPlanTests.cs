@@ -26,7 +26,7 @@ public sealed class ViewPlanTests
     [MemberData(nameof(Windowed))]
     public void With_a_grace_period_the_state_of_past_windows_is_deleted(string sql)
     {
-        AssertPastWindowsAreDeleted(sql, ViewLayout.Partitioned);
+        AssertPastWindowsAreDeleted(sql, ViewLayout.Parallel);
         AssertPastWindowsAreDeleted(sql, ViewLayout.SingleTask);
     }
 
@@ -262,7 +262,7 @@ public sealed class ViewPlanTests
             [2, 2, 2],
             null,
             new Random(1),
-            layout: ViewLayout.Partitioned);
+            layout: ViewLayout.Parallel);
         new RandomViews(new Random(1)).GenerateInputs(60).ForEach(view.Write);
         view.ProcessAndGetRows();
         var stored = view.Topology.Stores.Keys.SelectMany(store => view.Tasks.GetOrCreateLog($"app-{store}-changelog"))
@@ -281,14 +281,15 @@ public sealed class ViewPlanTests
         Assert.Equal(
             [
                 "TABLE-STORE-0",
-                "KRELATION-JOIN-STORE-1",
-                "KRELATION-AGGREGATE-STORE-2",
-                "KRELATION-TOP-STORE-3",
+                "KRELATION-LATEST-STORE-1",
+                "KRELATION-JOIN-STORE-2",
+                "KRELATION-AGGREGATE-STORE-3",
                 "KRELATION-TOP-STORE-4",
+                "KRELATION-TOP-STORE-5",
             ],
             view.Topology.Stores.Keys);
         Assert.Equal(
-            Enumerable.Range(0, 4).Select(number => $"KRELATION-{number}-repartition"),
+            Enumerable.Range(0, 5).Select(number => $"KRELATION-{number}-repartition"),
             view.Topology.InternalTopics.Keys);
         Assert.Equal("4E5028EFAAC420D4", Convert.ToHexString(SHA256.HashData([.. stored]))[..16]);
     }

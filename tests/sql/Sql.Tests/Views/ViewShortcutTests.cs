@@ -73,23 +73,17 @@ public sealed class ViewShortcutTests
                 count(v) FILTER (WHERE g = 'a') AS e, min(v), max(v), sum(v)
             FROM {source} GROUP BY k
             """;
-        CompareAndListSteps(sql, isSingleTask ? ViewLayout.SingleTask : ViewLayout.Partitioned);
+        CompareAndListSteps(sql, isSingleTask ? ViewLayout.SingleTask : ViewLayout.Parallel);
     }
 
     [Fact]
-    public void A_view_of_release_0_4_keeps_an_entry_for_each_call_with_distinct()
+    public void Calls_with_the_same_distinct_values_share_an_entry()
     {
-        Assert.Equal(2, CountEntries(ViewLayout.SingleTask));
-        Assert.Equal(3, CountEntries(ViewLayout.Partitioned));
-
-        static long CountEntries(ViewLayout layout)
-        {
-            const string Sql = "SELECT k, count(DISTINCT v), count(DISTINCT v) FILTER (WHERE v > 0) FROM s GROUP BY k";
-            using var view = new SimulatedView(Sql, [1, 1, 1], grace: null, new Random(1), layout: layout);
-            view.Write(new InputRow("s", Id: 0, K: 1, G: null, V: 1, TimeMs: 0));
-            view.ProcessAndGetRows();
-            return view.Tasks.StateEntries;
-        }
+        const string Sql = "SELECT k, count(DISTINCT v), count(DISTINCT v) FILTER (WHERE v > 0) FROM s GROUP BY k";
+        using var view = new SimulatedView(Sql, [1, 1, 1], grace: null, new Random(1));
+        view.Write(new InputRow("s", Id: 0, K: 1, G: null, V: 1, TimeMs: 0));
+        view.ProcessAndGetRows();
+        Assert.Equal(2, view.Tasks.StateEntries);
     }
 
     [Theory]

@@ -1,5 +1,3 @@
-using Milena.Sql.Views;
-
 namespace Milena.Sql.Tests.Views;
 
 /// <summary>Tests that an outer join's missing row is null, and that a matching row of nulls is not.</summary>
@@ -17,23 +15,15 @@ public sealed class WholeRowTests
     [InlineData("r n ON n.k = u.id", "1|null 2|null")]
     public void A_view_and_a_pull_query_tell_them_apart(string join, string expected)
     {
-        using var view = CreateView(join, ViewLayout.SingleTask);
+        using var view = CreateView(join);
 
         Assert.Equal(expected, string.Join(" ", view.ProcessAndGetRows()));
         Assert.Equal(expected, string.Join(" ", view.RunPullQuery()));
     }
 
-    [Fact]
-    public void A_view_of_release_0_4_keeps_its_rows_of_nulls()
+    private static SimulatedView CreateView(string join)
     {
-        using var view = CreateView("(SELECT v FROM s) n ON u.id = coalesce(n.v, 1)", ViewLayout.Partitioned);
-
-        Assert.Equal("""1|{"v":null} 2|{"v":null}""", string.Join(" ", view.ProcessAndGetRows()));
-    }
-
-    private static SimulatedView CreateView(string join, ViewLayout layout)
-    {
-        var view = new SimulatedView(Select + join, [1, 1, 1], grace: null, new Random(1), layout: layout);
+        var view = new SimulatedView(Select + join, [1, 1, 1], grace: null, new Random(1));
         var row = new InputRow("u", Id: 1, K: 1, G: null, V: null, TimeMs: 0);
         view.Write(row);
         view.Write(row with { Id = 2 });

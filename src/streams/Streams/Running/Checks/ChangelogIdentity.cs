@@ -6,7 +6,7 @@ namespace Milena.Streams;
 /// <summary>Identifies the changelog from which a local or standby copy of a store was made.</summary>
 internal static class ChangelogIdentity
 {
-    /// <returns>The topic id, changed by each fork. Without forks, it equals what release 0.4.0 has saved.</returns>
+    /// <returns>The topic id, changed by each fork.</returns>
     public static Guid Compute(LogHistory history)
     {
         var bytes = history.TopicId.ToByteArray();

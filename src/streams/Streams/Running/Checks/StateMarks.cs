@@ -12,7 +12,7 @@ namespace Milena.Streams;
 /// STORE:log  the end offset of the task's partition of the store's changelog
 /// </code>
 /// </remarks>
-/// <param name="ForkId">Null if no offset has marks, as up to release 0.4.0.</param>
+/// <param name="ForkId">Null if no offset has marks, as after a reset, or after Kafka Streams has committed.</param>
 internal sealed record StateMarks(long? ForkId, IReadOnlyDictionary<TopicPartition, long> ChangelogEnds)
 {
     private const string Fork = "fork";

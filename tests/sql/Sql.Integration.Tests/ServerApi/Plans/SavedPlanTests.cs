@@ -46,7 +46,7 @@ public sealed class SavedPlanTests
         {
             var statement = Assert.Single(engine.Parse((string)line["statement"]!));
             engine.Apply(
-                SavedPlan.Read(Encoding.UTF8.GetBytes(line["plan"]!.ToJsonString()), statement),
+                SavedPlan.Read(Encoding.UTF8.GetBytes(line["plan"]!.ToJsonString()), statement, engine),
                 number++,
                 statement.Text);
         }
@@ -88,7 +88,7 @@ public sealed class SavedPlanTests
         {
             var statement = Assert.Single(engine.Parse((string)line["statement"]!));
             engine.Apply(
-                SavedPlan.Read(Encoding.UTF8.GetBytes(line["plan"]!.ToJsonString()), statement),
+                SavedPlan.Read(Encoding.UTF8.GetBytes(line["plan"]!.ToJsonString()), statement, engine),
                 number,
                 statement.Text);
         }
@@ -154,16 +154,16 @@ public sealed class SavedPlanTests
             Assert.True(saved.Remove("movesStreams"));
         }
 
-        engine.Apply(SavedPlan.Read(Encoding.UTF8.GetBytes(saved.ToJsonString()), statement), 1, statement.Text);
+        ApplySaved(engine, saved, statement);
         engine.Execute(statement);
         Assert.Equal(
             isNew, !engine.Queries.Single().Topology.Describe().Contains("SourceKeyed", StringComparison.Ordinal));
     }
 
     [Theory]
-    [InlineData(true, "single-task-query", (short)5)]
-    [InlineData(false, "query", null)]
-    public void A_replaced_query_keeps_its_tasks_despite_the_setting(bool isSingleTask, string kind, short? release)
+    [InlineData(true, "single-task-query")]
+    [InlineData(false, "query")]
+    public void A_replaced_query_keeps_its_tasks_despite_the_setting(bool isSingleTask, string kind)
     {
         using var host = CreateHostWithTopics();
         var engine = new Engine(host, new Dictionary<string, string>());
@@ -175,11 +175,10 @@ public sealed class SavedPlanTests
         {
             var saved = SavedPlan.Write(
                 engine.Prepare(statement, engine.Settings.With(SqlSettings.SingleTask, $"{setting}"))!);
-            var change = SavedPlan.Read(saved, statement);
+            var change = SavedPlan.Read(saved, statement, engine);
             engine.Apply(change, number + 1, statement.Text);
 
             Assert.Equal(kind, (string?)JsonNode.Parse(saved)!["change"]);
-            Assert.Equal(release, SavedPlan.FindRequiredRelease(change));
             Assert.Equal(isSingleTask, engine.Queries.Single().Topology.InternalTopics.Count == 0);
         }
     }
@@ -197,7 +196,7 @@ public sealed class SavedPlanTests
         var statement = engine.Parse("CREATE TABLE t AS SELECT n, COUNT(*) FROM orders GROUP BY n;").Single();
         var saved = JsonNode.Parse(SavedPlan.Write(engine.Prepare(statement, engine.Settings)!))!.AsObject();
         saved["prunesColumns"] = isNew;
-        engine.Apply(SavedPlan.Read(Encoding.UTF8.GetBytes(saved.ToJsonString()), statement), 1, statement.Text);
+        ApplySaved(engine, saved, statement);
         using var driver = new TopologyTestDriver(engine.Queries.Single().Topology);
 
         driver.Send<byte[], byte[]>("orders", null, """{"N":1,"NOTE":"unread"}"""u8.ToArray());
@@ -218,25 +217,19 @@ public sealed class SavedPlanTests
         var saved = JsonNode.Parse(SavedPlan.Write(engine.Prepare(later, engine.Settings)!))!.AsObject();
         Assert.True(saved.Remove("bindsAll"));
         var skipped = engine.Parse("CREATE STREAM doubled AS SELECT TWICE(n) AS n FROM orders;").Single();
-        Assert.Throws<SqlException>(
-            () => engine.Apply(SavedPlan.Read(Encoding.UTF8.GetBytes(saved.ToJsonString()), skipped), 1, skipped.Text));
+        Assert.Throws<SqlException>(() => ApplySaved(engine, saved, skipped));
         engine.Execute(later);
     }
 
     [Theory]
-    [InlineData("-2147483648", "INTEGER", "-2147483648", "query-with-exact-literals")]
-    [InlineData(
-        "0.12345678901234567890123456789012",
-        "DECIMAL(33, 32)",
-        "0.12345678901234567890123456789012",
-        "query-with-exact-literals")]
-    [InlineData("n / 3.00000000000000000000", "DECIMAL(52, 22)", "33333333.3333333333333333333333", "query")]
-    public void A_new_query_computes_exactly_and_exact_literals_get_their_own_plan_kind(
-        string value, string type, string result, string kind)
+    [InlineData("-2147483648", "INTEGER", "-2147483648")]
+    [InlineData("0.12345678901234567890123456789012", "DECIMAL(33, 32)", "0.12345678901234567890123456789012")]
+    [InlineData("n / 3.00000000000000000000", "DECIMAL(52, 22)", "33333333.3333333333333333333333")]
+    public void A_new_query_computes_exactly(string value, string type, string result)
     {
-        var (plan, schema, record) = Run(value, value, isEarlier: false);
-        Assert.Equal(
-            (kind, $"`N` INTEGER KEY, `V` {type}", $"{{\"V\":{result}}}"), ((string?)plan["change"], schema, record));
+        var (query, record) = Run(value, value, isEarlier: false);
+        Assert.Equal(($"`N` INTEGER KEY, `V` {type}", $"{{\"V\":{result}}}"), (query.Sink.Schema, record));
+        Assert.Null(query.Outdated);
     }
 
     [Theory]
@@ -246,16 +239,29 @@ public sealed class SavedPlanTests
         "0.1234567890123456789012345679",
         "DECIMAL(29, 28)",
         "0.1234567890123456789012345679")]
-    [InlineData(
-        "n / 3.00000000000000000000",
-        "n / 3.00000000000000000000",
-        "DECIMAL(52, 22)",
-        "33333333.3333333333333333333330")]
-    public void A_query_of_an_earlier_version_keeps_its_numeric_types_and_rounding(
+    [InlineData("n * 1.5", "n * 1.5", "DECIMAL(13, 1)", "150000000.0")]
+    public void A_query_of_an_earlier_version_keeps_its_numeric_types(
         string value, string readEarlierAs, string type, string result)
     {
-        var (_, schema, record) = Run(value, readEarlierAs, isEarlier: true);
-        Assert.Equal(($"`N` INTEGER KEY, `V` {type}", $"{{\"V\":{result}}}"), (schema, record));
+        var (query, record) = Run(value, readEarlierAs, isEarlier: true);
+        Assert.Equal(($"`N` INTEGER KEY, `V` {type}", $"{{\"V\":{result}}}"), (query.Sink.Schema, record));
+        Assert.Null(query.Outdated);
+    }
+
+    [Fact]
+    public void A_table_whose_decimals_were_rounded_is_outdated_until_it_is_rebuilt_or_accepted()
+    {
+        const string Quotient = "1 + n / 3.00000000000000000000";
+        var (query, record) = Run(Quotient, Quotient, isEarlier: true);
+
+        Assert.NotNull(query.Outdated);
+        Assert.Equal("""{"V":33333334.3333333333333333333333}""", record);
+        Assert.NotNull(ApplyStep(RecoveryStep.Rebuild).Outdated);
+        Assert.Null(ApplyStep(RecoveryStep.Upgrade).Outdated);
+        Assert.Null(ApplyStep(RecoveryStep.KeepState).Outdated);
+
+        Plan ApplyStep(RecoveryStep step) =>
+            new RecoverQuery(query.Id, query.Group, step) { NewGroup = "new" }.ApplyTo(query);
     }
 
     [Theory]
@@ -278,7 +284,7 @@ public sealed class SavedPlanTests
         var statement = engine.Parse($"CREATE TABLE t AS {query};").Single();
         var plan = JsonNode.Parse(SavedPlan.Write(engine.Prepare(statement, engine.Settings)!))!.AsObject();
         Assert.True(plan.Remove("exactNumbers"));
-        engine.Apply(SavedPlan.Read(Encoding.UTF8.GetBytes(plan.ToJsonString()), statement), 1, statement.Text);
+        ApplySaved(engine, plan, statement);
         foreach (var amount in amounts)
         {
             host.Write("orders", null, Encoding.UTF8.GetBytes($$"""{"N":1,"A":{{amount}}}"""), 1000);
@@ -291,7 +297,7 @@ public sealed class SavedPlanTests
     /// Runs an aggregate of <paramref name="value"/> with the plan saved for <paramref name="planned"/>. This simulates
     /// an earlier version that parsed the same literal differently.
     /// </summary>
-    private static (JsonObject Plan, string Schema, string Record) Run(string value, string planned, bool isEarlier)
+    private static (Plan Query, string Record) Run(string value, string planned, bool isEarlier)
     {
         using var host = CreateHostWithTopics();
         var engine = new Engine(host, new Dictionary<string, string>());
@@ -305,14 +311,17 @@ public sealed class SavedPlanTests
             Assert.True(plan.Remove("exactNumbers"));
         }
 
-        var change = (AddQuery)SavedPlan.Read(Encoding.UTF8.GetBytes(plan.ToJsonString()), Query(value));
-        engine.Apply(change, 1, Query(value).Text);
+        var change = (AddQuery)SavedPlan.Read(Encoding.UTF8.GetBytes(plan.ToJsonString()), Query(value), engine);
+        var query = engine.Apply(change, 1, Query(value).Text)!;
         host.Write("orders", null, """{"N":100000000}"""u8.ToArray(), 1000);
         // The types that the query calculates with decide how its state is stored.
         var planner = new Planner(name => engine.Catalog.Sources[name], engine.Settings.Functions);
         Assert.Equal(change.Sink.Values, planner.Plan(change.Query, null).Values);
-        return (plan, change.Sink.Schema, Encoding.UTF8.GetString(host.Records[^1].Value!));
+        return (query, Encoding.UTF8.GetString(host.Records[^1].Value!));
     }
+
+    private static void ApplySaved(Engine engine, JsonObject plan, Statement statement) =>
+        engine.Apply(SavedPlan.Read(Encoding.UTF8.GetBytes(plan.ToJsonString()), statement, engine), 1, statement.Text);
 
     private static TestHost CreateHostWithTopics()
     {

@@ -19,7 +19,7 @@ namespace Milena.Sql.Integration.Tests.ServerApi.Plans;
 /// </remarks>
 public sealed class SavedViewTests
 {
-    private const string NewestPlanFile = "2.jsonl";
+    private const string NewestPlanFile = "3.jsonl";
 
     private static readonly string Folder = Checkout.PathOf("tests/sql/Sql.Integration.Tests/ServerApi/Plans/Views");
     private static readonly JsonSerializerOptions Readable = new()
@@ -57,7 +57,11 @@ public sealed class SavedViewTests
                 CreateCommandRecord((string)line["statement"]!, line["plan"]!), engine);
             var query = engine.Apply(change!, number, statement.Text);
             Assert.Null(query?.Problem);
-            Assert.Equal((string?)line["state"], ListInternalTopics(query, host));
+            Assert.Equal(file == "1.jsonl" && query is not null, query?.Outdated is not null);
+            if (query is { Outdated: null })
+            {
+                Assert.Equal((string?)line["state"], ListInternalTopics(query, host));
+            }
         }
 
         host.Write("sales", null, """{"city":"Oslo","amount":1}"""u8.ToArray(), 1000);
@@ -100,13 +104,13 @@ public sealed class SavedViewTests
     }
 
     [Fact]
-    public void An_older_version_stops_at_a_newer_view_plan_instead_of_skipping_it()
+    public void A_node_stops_at_a_newer_view_plan_instead_of_skipping_it()
     {
         using var host = new TestHost();
         var line = JsonNode.Parse(File.ReadLines(Path.Combine(Folder, NewestPlanFile)).Last())!;
-        // Earlier versions have only this parser, and skip a statement that it refuses.
+        // A node skips a statement that it cannot parse.
         Assert.Single(Parser.Parse((string)line["statement"]!, host.CreateEngine().Catalog.Types));
-        line["plan"]!["view"]!["version"] = SavedView.CurrentVersion + 1;
+        line["plan"]!["view"]!["version"] = SavedView.Version + 1;
         Assert.Throws<LaterVersionException>(
             () => CommandRecord.Read(
                 CreateCommandRecord((string)line["statement"]!, line["plan"]!), host.CreateEngine()));

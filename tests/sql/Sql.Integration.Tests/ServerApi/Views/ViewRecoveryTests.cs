@@ -88,7 +88,7 @@ public sealed class ViewRecoveryTests(BrokerFixture broker) : IClassFixture<Brok
     }
 
     [Fact]
-    public async Task A_view_from_a_queries_file_keeps_the_group_and_layout_of_release_0_4()
+    public async Task A_view_from_a_queries_file_that_release_0_4_has_started_stops_and_names_its_group()
     {
         // That release has given the view this id.
         const string Id = "CTAS_V_1_E48288D6";
@@ -104,11 +104,13 @@ public sealed class ViewRecoveryTests(BrokerFixture broker) : IClassFixture<Brok
                 """);
             await using var sql =
                 await SqlInTest.StartAsync(broker, "earlier_", SqlInTest.Defaults with { QueriesFile = file });
-            await sql.RunAsync("SHOW QUERIES;");
+            var node = await sql.NodeAsync();
 
-            var view = Assert.Single((await sql.NodeAsync()).Engine.Queries);
-            Assert.Equal((Id, 1), (view.Id, view.View!.Version));
-            Assert.True(view.View.Query.HasRelease04Semantics);
+            var failures = await sql.WhenAsync(() => Task.FromResult(node.Failures), found => found.Count > 0);
+            Assert.Contains(
+                $"delete the topic earlier and the group _confluent-ksql-earlier_query_{Id}",
+                failures[Id].ErrorMessage,
+                StringComparison.Ordinal);
         }
         finally
         {
