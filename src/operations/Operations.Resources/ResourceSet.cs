@@ -35,7 +35,7 @@ public sealed record ResourceSet
 }
 
 /// <param name="Line">The 1-based line in the file; 0 for a resource that was read from a cluster.</param>
-public abstract record Resource(int Line);
+public closed record Resource(int Line);
 
 /// <summary>The value of a setting or a password.</summary>
 /// <param name="Text">The value; null if <paramref name="Source"/> does not provide it.</param>

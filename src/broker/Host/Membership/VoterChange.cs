@@ -4,7 +4,7 @@ using Milena.Metadata.Quorum;
 namespace Milena.Host.Membership;
 
 /// <summary>One step towards the voters that the cluster wants.</summary>
-internal abstract record VoterChange
+internal closed record VoterChange
 {
     public sealed record Add(HandshakeResponse Node) : VoterChange;
 

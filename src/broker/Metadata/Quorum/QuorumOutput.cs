@@ -5,7 +5,7 @@ using Milena.Protocol;
 namespace Milena.Metadata.Quorum;
 
 /// <summary>An action that the machine requests. The driver performs exactly these actions, in order.</summary>
-public abstract record QuorumOutput
+public closed record QuorumOutput
 {
     private QuorumOutput()
     {

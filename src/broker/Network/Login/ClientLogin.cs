@@ -115,29 +115,23 @@ public sealed class ClientLogin
             };
         }
 
-        switch (await _exchange.NextAsync(message, _client.Closed))
+        return await _exchange.NextAsync(message, _client.Closed) switch
         {
-            case ExchangeStep.Challenge challenge:
-                return new SaslAuthenticateResponse { AuthBytes = challenge.Bytes };
-            case ExchangeStep.Accepted accepted when _isDone
-                && !Principal.ByName.Equals(accepted.Principal, _client.Principal):
-                return await RejectLoginAsync(
+            ExchangeStep.Challenge challenge => new SaslAuthenticateResponse { AuthBytes = challenge.Bytes },
+            ExchangeStep.Accepted accepted
+                when _isDone && !Principal.ByName.Equals(accepted.Principal, _client.Principal) =>
+                await RejectLoginAsync(
                     context,
                     $"it was {_client.Principal} and reauthenticated as {accepted.Principal}",
-                    "A connection cannot change its user.");
-            case ExchangeStep.Accepted accepted when accepted.ValidUntil <= _time.GetUtcNow():
-                return await RejectLoginAsync(context, "its token has expired", "The token has expired.");
-            case ExchangeStep.Accepted { Credential.IsValid: false }:
-                return await RejectLoginAsync(
-                    context, "its credential has ended during the login", "The credential is no longer valid.");
-            case ExchangeStep.Accepted accepted:
-                var lifetimeMs = StartSession(accepted);
-                return new SaslAuthenticateResponse { AuthBytes = accepted.Bytes, SessionLifetimeMs = lifetimeMs };
-            case ExchangeStep.Rejected rejected:
-                return await RejectLoginAsync(context, rejected.Reason, rejected.Response);
-            default:
-                throw new InvalidOperationException("An authentication step is of no known kind.");
-        }
+                    "A connection cannot change its user."),
+            ExchangeStep.Accepted accepted when accepted.ValidUntil <= _time.GetUtcNow() =>
+                await RejectLoginAsync(context, "its token has expired", "The token has expired."),
+            ExchangeStep.Accepted { Credential.IsValid: false } => await RejectLoginAsync(
+                context, "its credential has ended during the login", "The credential is no longer valid."),
+            ExchangeStep.Accepted accepted =>
+                new SaslAuthenticateResponse { AuthBytes = accepted.Bytes, SessionLifetimeMs = StartSession(accepted) },
+            ExchangeStep.Rejected rejected => await RejectLoginAsync(context, rejected.Reason, rejected.Response),
+        };
     }
 
     /// <returns>The session's lifetime in ms; 0 if unlimited.</returns>

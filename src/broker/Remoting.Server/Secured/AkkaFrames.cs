@@ -4,7 +4,7 @@ using Google.Protobuf;
 namespace Milena.Remoting.Server;
 
 /// <summary>What a frame from a secured client asks for.</summary>
-internal abstract record ClientFrame
+internal closed record ClientFrame
 {
     public sealed record Associate : ClientFrame;
 

@@ -1,7 +1,7 @@
 namespace Milena.Replication;
 
 /// <summary>The events that a replica actor persists. They do not include records, the ISR or the assignment.</summary>
-public abstract record ReplicaFact
+public closed record ReplicaFact
 {
     /// <summary>The first offset that was, or will be, written in a leader epoch (KIP-101).</summary>
     public sealed record EpochStarted(int Epoch, long StartOffset) : ReplicaFact;

@@ -1,5 +1,6 @@
 using System.Runtime.CompilerServices;
 using System.Text.RegularExpressions;
+using static Milena.Schemas.Rules.JsonataNode;
 
 namespace Milena.Schemas.Rules;
 
@@ -93,16 +94,15 @@ internal sealed class JsonataEvaluator
         // level.
         RuntimeHelpers.EnsureSufficientExecutionStack();
         _depth++;
-        object? value;
-        if (node.Kind is JsonataKind.Name or JsonataKind.Path)
+
+        // A call can be deferred to the caller only if its result needs no further processing here.
+        var allowsTailCall = isTailPosition && node is { Filters: [], Group: null, KeepsArray: false };
+        var value = EvaluateNode(node, input, scope, allowsTailCall);
+
+        // A path has already applied the filters of its steps.
+        if (node is not (Field or PathOf))
         {
-            value = WalkPath(node, input, scope);
-        }
-        else
-        {
-            // A call can be deferred to the caller only if its result needs no further processing here.
-            var allowsTailCall = isTailPosition && node is { Filters: [], Group: null, KeepsArray: false };
-            value = ApplyFilters(node, EvaluateWithoutFilters(node, input, scope, allowsTailCall), scope);
+            value = ApplyFilters(node, value, scope);
         }
 
         if (node.Group is { } group)
@@ -115,76 +115,78 @@ internal sealed class JsonataEvaluator
     }
 
     /// <param name="isLast">Whether the node is in tail position.</param>
-    private object? EvaluateWithoutFilters(JsonataNode node, object? input, JsonataScope scope, bool isLast)
+    private object? EvaluateNode(JsonataNode node, object? input, JsonataScope scope, bool isLast) => node switch
     {
-        switch (node.Kind)
-        {
-            case JsonataKind.Literal:
-                return node.Value;
-            case JsonataKind.Name:
-                return LookUpField(node.Text, input);
-            case JsonataKind.Variable:
-                return LookUpVariable(node.Text, input, scope);
-            case JsonataKind.Wildcard:
-                var members = new JsonataList();
-                foreach (var member in input is ValueMap map
-                    ? [.. map.Values]
-                    : GetContextValue(input) as IReadOnlyList<object?> ?? [])
-                {
-                    members.AddFlattened(member);
-                }
+        Literal literal => literal.Value,
+        Field or PathOf or Sort => WalkPath(node, input, scope),
+        Variable variable => LookUpVariable(variable.Name, input, scope),
+        Wildcard => ListMembers(input),
+        Descendants => ListDescendants(input),
+        Binary binary => ApplyOperator(binary, input, scope),
+        Negation negation => Negate(Evaluate(negation.Operand, input, scope)),
+        ArrayOf array => MakeArray(array, input, scope),
+        ObjectOf members => MakeObject(members, input, scope),
+        Block block => EvaluateBlock(block, input, new JsonataScope(scope), isLast),
+        Condition condition => EvaluateCondition(condition, input, scope, isLast),
+        Assignment assignment => AssignVariable(assignment, input, scope),
+        Call call => EvaluateCall(call, input, scope, isLast),
+        PartialCall call => BindPartialArguments(call, input, scope),
+        Lambda lambda => CreateFunction(lambda, input, scope),
+        Transform transform => CreateFunction(transform, scope),
+        Placeholder => throw new JsonataException("A question mark stands for an argument, and not alone."),
+    };
 
-                return members;
-            case JsonataKind.Descendants:
-                var descendants = new JsonataList();
-                AddDescendants(input, descendants);
-                return descendants;
-            case JsonataKind.Binary:
-                return ApplyOperator(node, input, scope);
-            case JsonataKind.Negation:
-                var number = Evaluate(node.Parts[0], input, scope);
-                return number == Nothing ? Nothing : JsonataValues.Negate(number);
-            case JsonataKind.Array:
-                return MakeArray(node, input, scope);
-            case JsonataKind.Object:
-                return MakeObject(node, input, scope);
-            case JsonataKind.Block:
-                return EvaluateBlock(node, input, new JsonataScope(scope), isLast);
-            case JsonataKind.Condition:
-                return EvaluateCondition(node, input, scope, isLast);
-            case JsonataKind.Binding:
-                var bound = Evaluate(node.Parts[0], input, scope);
-                scope.Set(node.Text, bound);
-                return bound;
-            case JsonataKind.Call:
-                var call = new JsonataCall(
-                    ResolveCalledFunction(node, input, scope),
-                    [.. node.Parts.Skip(1).Select(argument => Evaluate(argument, input, scope))],
-                    GetContextValue(input));
-                return isLast ? call : call.Run();
-            case JsonataKind.PartialCall:
-                return BindPartialArguments(
-                    ResolveCalledFunction(node, input, scope),
-                    [.. node.Parts.Skip(1).Select(argument =>
-                        argument.Kind == JsonataKind.Placeholder ? argument : Evaluate(argument, input, scope))]);
-            case JsonataKind.Lambda:
-                return new JsonataFunction(
-                    node.Parameters.Count, Signature: node.Value as JsonataSignature, Code: arguments =>
-                    {
-                        var bodyScope = new JsonataScope(scope);
-                        for (var i = 0; i < node.Parameters.Count; i++)
-                        {
-                            bodyScope.Set(node.Parameters[i], i < arguments.Count ? arguments[i] : Nothing);
-                        }
+    private static object? Negate(object? number) => number == Nothing ? Nothing : JsonataValues.Negate(number);
 
-                        return Evaluate(node.Parts[0], input, bodyScope, isTailPosition: true);
-                    });
-            case JsonataKind.Update:
-                return new JsonataFunction(1, arguments => ApplyTransform(node, arguments[0], scope), UpdateSignature);
-            default:
-                throw new JsonataException("A question mark stands for an argument, and not alone.");
-        }
+    private static JsonataList ListDescendants(object? input)
+    {
+        var descendants = new JsonataList();
+        AddDescendants(input, descendants);
+        return descendants;
     }
+
+    private JsonataList ListMembers(object? input)
+    {
+        var values = input is ValueMap map ? [.. map.Values] : GetContextValue(input) as IReadOnlyList<object?>;
+        var members = new JsonataList();
+        foreach (var value in values ?? [])
+        {
+            members.AddFlattened(value);
+        }
+
+        return members;
+    }
+
+    private object? AssignVariable(Assignment assignment, object? input, JsonataScope scope)
+    {
+        var value = Evaluate(assignment.Value, input, scope);
+        scope.Set(assignment.Name, value);
+        return value;
+    }
+
+    private object? EvaluateCall(Call node, object? input, JsonataScope scope, bool isTailPosition)
+    {
+        var call = new JsonataCall(
+            ResolveFunction(node.Function, input, scope),
+            [.. node.Arguments.Select(argument => Evaluate(argument, input, scope))],
+            GetContextValue(input));
+        return isTailPosition ? call : call.Run();
+    }
+
+    private JsonataFunction CreateFunction(Lambda lambda, object? input, JsonataScope scope) =>
+        new(lambda.Parameters.Count, Signature: lambda.Signature, Code: arguments =>
+        {
+            var bodyScope = new JsonataScope(scope);
+            for (var i = 0; i < lambda.Parameters.Count; i++)
+            {
+                bodyScope.Set(lambda.Parameters[i], i < arguments.Count ? arguments[i] : Nothing);
+            }
+
+            return Evaluate(lambda.Body, input, bodyScope, isTailPosition: true);
+        });
+
+    private JsonataFunction CreateFunction(Transform transform, JsonataScope scope) =>
+        new(1, arguments => ApplyTransform(transform, arguments[0], scope), UpdateSignature);
 
     private object? LookUpVariable(string name, object? input, JsonataScope scope)
     {
@@ -201,27 +203,26 @@ internal sealed class JsonataEvaluator
         }
     }
 
-    private object? EvaluateBlock(JsonataNode block, object? input, JsonataScope scope, bool isTailPosition)
+    private object? EvaluateBlock(Block block, object? input, JsonataScope scope, bool isTailPosition)
     {
         var result = Nothing;
-        for (var i = 0; i < block.Parts.Count; i++)
+        for (var i = 0; i < block.Expressions.Count; i++)
         {
-            result = Evaluate(block.Parts[i], input, scope, isTailPosition && i == block.Parts.Count - 1);
+            result = Evaluate(block.Expressions[i], input, scope, isTailPosition && i == block.Expressions.Count - 1);
         }
 
         return result;
     }
 
-    private object? EvaluateCondition(JsonataNode node, object? input, JsonataScope scope, bool isTailPosition)
+    private object? EvaluateCondition(Condition node, object? input, JsonataScope scope, bool isTailPosition)
     {
-        var test = Evaluate(node.Parts[0], input, scope);
+        var test = Evaluate(node.Test, input, scope);
         if (JsonataValues.IsTrue(test))
         {
-            return Evaluate(node.Parts[1], input, scope, isTailPosition);
+            return Evaluate(node.Then, input, scope, isTailPosition);
         }
 
-        var hasElseBranch = node.Parts.Count > 2;
-        return hasElseBranch ? Evaluate(node.Parts[2], input, scope, isTailPosition) : Nothing;
+        return node.Else is null ? Nothing : Evaluate(node.Else, input, scope, isTailPosition);
     }
 
     private object? GetContextValue(object? input) => ReferenceEquals(input, _wrappedRoot) ? _root : input;
@@ -229,22 +230,20 @@ internal sealed class JsonataEvaluator
     /// <summary>Evaluates a path: applies each step to every result of the previous step.</summary>
     private object? WalkPath(JsonataNode path, object? input, JsonataScope scope)
     {
-        var steps = path.Kind == JsonataKind.Path ? path.Parts : [path];
-        var current = steps[0].Kind == JsonataKind.Variable || input is not IReadOnlyList<object?> list
-            ? [input]
-            : list;
+        var steps = path is PathOf several ? several.Steps : [path];
+        var current = steps[0] is Variable || input is not IReadOnlyList<object?> list ? [input] : list;
         for (var i = 0; i < steps.Count && current.Count > 0; i++)
         {
             var step = steps[i];
-            if (step.Kind == JsonataKind.Sort)
+            if (step is Sort sort)
             {
                 var sorted = new JsonataList();
-                sorted.AddFlattened(ApplyFilters(step, SortByTerms(step, current, scope), scope));
+                sorted.AddFlattened(ApplyFilters(step, SortByTerms(sort, current, scope), scope));
                 current = sorted;
                 continue;
             }
 
-            if (i == 0 && step.Kind == JsonataKind.Array)
+            if (i == 0 && step is ArrayOf)
             {
                 current = JsonataValues.ListOf(Evaluate(step, input, scope));
                 continue;
@@ -254,8 +253,8 @@ internal sealed class JsonataEvaluator
             foreach (var item in current)
             {
                 // Look up a name directly. Evaluate would treat it as a path of its own, and recurse endlessly.
-                var value = step.Kind == JsonataKind.Name
-                    ? JsonataValues.Collapse(ApplyFilters(step, LookUpField(step.Text, item), scope))
+                var value = step is Field field
+                    ? JsonataValues.Collapse(ApplyFilters(step, LookUpField(field.Name, item), scope))
                     : Evaluate(step, item, scope);
                 if (value != Nothing)
                 {
@@ -273,7 +272,7 @@ internal sealed class JsonataEvaluator
             var flat = new JsonataList();
             foreach (var value in found)
             {
-                if (step.Kind == JsonataKind.Array && i == steps.Count - 1)
+                if (step is ArrayOf && i == steps.Count - 1)
                 {
                     flat.Add(value);
                 }
@@ -292,7 +291,7 @@ internal sealed class JsonataEvaluator
         }
 
         var resultArray = new JsonataList { KeepsArray = true };
-        if (steps[^1].Kind == JsonataKind.Array && current is JsonataList { IsSequence: false })
+        if (steps[^1] is ArrayOf && current is JsonataList { IsSequence: false })
         {
             resultArray.Add(current);
         }
@@ -345,9 +344,9 @@ internal sealed class JsonataEvaluator
         {
             var items = JsonataValues.ListOf(value);
             var selected = new JsonataList();
-            if (filter is { Kind: JsonataKind.Literal, Value: long or double })
+            if (filter is Literal { Value: long or double } index)
             {
-                var at = ToListIndex(filter.Value, items.Count);
+                var at = ToListIndex(index.Value, items.Count);
                 if (at >= 0 && at < items.Count)
                 {
                     // An item that is an array stays an array, even with a single item.
@@ -391,13 +390,13 @@ internal sealed class JsonataEvaluator
         return (int)Math.Clamp(at < 0 ? at + count : at, -1, int.MaxValue);
     }
 
-    private JsonataList MakeArray(JsonataNode node, object? input, JsonataScope scope)
+    private JsonataList MakeArray(ArrayOf node, object? input, JsonataScope scope)
     {
         var array = new JsonataList(isFound: false);
-        foreach (var part in node.Parts)
+        foreach (var part in node.Items)
         {
             var value = Evaluate(part, input, scope);
-            if (part.Kind == JsonataKind.Array)
+            if (part is ArrayOf)
             {
                 array.Add(value);
             }
@@ -411,7 +410,7 @@ internal sealed class JsonataEvaluator
     }
 
     /// <summary>Evaluates an object constructor. Input items with the same key are grouped into one member.</summary>
-    private ValueMap MakeObject(JsonataNode node, object? input, JsonataScope scope)
+    private ValueMap MakeObject(ObjectOf node, object? input, JsonataScope scope)
     {
         var groups = new OrderedDictionary<string, (JsonataList Items, int Member)>();
         var items = input == Nothing || input is IReadOnlyList<object?> { Count: 0 }
@@ -419,9 +418,9 @@ internal sealed class JsonataEvaluator
             : JsonataValues.ListOf(input);
         foreach (var item in items)
         {
-            for (var i = 0; i < node.Parts.Count; i += 2)
+            for (var i = 0; i < node.Members.Count; i++)
             {
-                var key = Evaluate(node.Parts[i], item, scope);
+                var key = Evaluate(node.Members[i].Key, item, scope);
                 if (key == Nothing)
                 {
                     continue;
@@ -449,7 +448,7 @@ internal sealed class JsonataEvaluator
         foreach (var (name, (group, member)) in groups)
         {
             var value = Evaluate(
-                node.Parts[member + 1], group.Count == 0 ? Nothing : JsonataValues.Collapse(group), scope);
+                node.Members[member].Value, group.Count == 0 ? Nothing : JsonataValues.Collapse(group), scope);
             if (value != Nothing)
             {
                 result[name] = value;
@@ -459,10 +458,10 @@ internal sealed class JsonataEvaluator
         return result;
     }
 
-    private JsonataList SortByTerms(JsonataNode node, IReadOnlyList<object?> items, JsonataScope scope)
+    private JsonataList SortByTerms(Sort node, IReadOnlyList<object?> items, JsonataScope scope)
     {
         var keyed = items.Select(
-            item => (Item: item, Keys: node.Parts.Select(term => Evaluate(term, item, scope)).ToArray())).ToList();
+            item => (Item: item, Keys: node.Terms.Select(term => Evaluate(term.Key, item, scope)).ToArray())).ToList();
         var sorted = new JsonataList();
         sorted.AddRange(JsonataValues.Sort(keyed, (left, right) =>
         {
@@ -471,7 +470,8 @@ internal sealed class JsonataEvaluator
                 var order = Compare(left.Keys[i], right.Keys[i]);
                 if (order != 0)
                 {
-                    return node.Descending[i] && left.Keys[i] != Nothing && right.Keys[i] != Nothing ? -order : order;
+                    var hasBothKeys = left.Keys[i] != Nothing && right.Keys[i] != Nothing;
+                    return node.Terms[i].IsDescending && hasBothKeys ? -order : order;
                 }
             }
 
@@ -503,13 +503,12 @@ internal sealed class JsonataEvaluator
         }
     }
 
-    /// <summary>Evaluates <c>| location | update, delete |</c> on a copy. The node's parts are in that order.</summary>
-    private object? ApplyTransform(JsonataNode node, object? value, JsonataScope scope)
+    private object? ApplyTransform(Transform node, object? value, JsonataScope scope)
     {
         var copy = JsonataValues.Copy(value);
-        foreach (var target in JsonataValues.ListOf(Evaluate(node.Parts[0], copy, scope)).OfType<ValueMap>())
+        foreach (var target in JsonataValues.ListOf(Evaluate(node.Location, copy, scope)).OfType<ValueMap>())
         {
-            var change = Evaluate(node.Parts[1], target, scope);
+            var change = Evaluate(node.Update, target, scope);
             var members = change == Nothing ? [] : change as ValueMap;
             if (members is null)
             {
@@ -522,9 +521,8 @@ internal sealed class JsonataEvaluator
                 target[name] = JsonataValues.Copy(member);
             }
 
-            foreach (var name in node.Parts.Count > 2
-                ? JsonataValues.ListOf(Evaluate(node.Parts[2], target, scope))
-                : [])
+            var deleted = node.Deletion is null ? [] : JsonataValues.ListOf(Evaluate(node.Deletion, target, scope));
+            foreach (var name in deleted)
             {
                 target.Remove(name as string ?? throw new JsonataException("What a transform deletes is no name."));
             }
@@ -533,15 +531,25 @@ internal sealed class JsonataEvaluator
         return copy;
     }
 
-    private JsonataFunction ResolveCalledFunction(JsonataNode call, object? input, JsonataScope scope) =>
-        Evaluate(call.Parts[0], input, scope) as JsonataFunction
-        ?? throw new JsonataException(
-            $"There is no function '{(call.Parts[0].Kind == JsonataKind.Variable ? "$" : "")}{call.Parts[0].Text}'.");
-
-    private static JsonataFunction BindPartialArguments(JsonataFunction function, IReadOnlyList<object?> boundArguments)
+    private JsonataFunction ResolveFunction(JsonataNode function, object? input, JsonataScope scope)
     {
+        if (Evaluate(function, input, scope) is JsonataFunction found)
+        {
+            return found;
+        }
+
+        var name = function is Variable variable ? $"${variable.Name}" : (function as Field)?.Name;
+        throw new JsonataException($"There is no function '{name}'.");
+    }
+
+    private JsonataFunction BindPartialArguments(PartialCall call, object? input, JsonataScope scope)
+    {
+        var function = ResolveFunction(call.Function, input, scope);
+        var boundArguments = call.Arguments
+            .Select(argument => argument is Placeholder ? null : Evaluate(argument, input, scope))
+            .ToList();
         var placeholders = Enumerable.Range(0, boundArguments.Count)
-            .Where(position => boundArguments[position] is JsonataNode)
+            .Where(position => call.Arguments[position] is Placeholder)
             .ToList();
         return new JsonataFunction(placeholders.Count, remainingArguments =>
         {
@@ -555,33 +563,27 @@ internal sealed class JsonataEvaluator
         });
     }
 
-    private object? ApplyOperator(JsonataNode node, object? input, JsonataScope scope)
+    private object? ApplyOperator(Binary node, object? input, JsonataScope scope)
     {
-        // In "x ~> f(y)", x is evaluated below as an argument of the call, so it must not be evaluated here too.
-        var left = node.Text == "~>" && node.Parts[1].Kind == JsonataKind.Call
-            ? null
-            : Evaluate(node.Parts[0], input, scope);
-        switch (node.Text)
+        if (node is { Operator: "~>", Right: Call call })
+        {
+            // In "x ~> f(y)", x becomes the call's first argument.
+            return Evaluate(call with { Arguments = [node.Left, .. call.Arguments] }, input, scope);
+        }
+
+        var left = Evaluate(node.Left, input, scope);
+        switch (node.Operator)
         {
             case "and":
-                return JsonataValues.IsTrue(left) && JsonataValues.IsTrue(Evaluate(node.Parts[1], input, scope));
+                return JsonataValues.IsTrue(left) && JsonataValues.IsTrue(Evaluate(node.Right, input, scope));
             case "or":
-                return JsonataValues.IsTrue(left) || JsonataValues.IsTrue(Evaluate(node.Parts[1], input, scope));
+                return JsonataValues.IsTrue(left) || JsonataValues.IsTrue(Evaluate(node.Right, input, scope));
             case "?:":
-                return JsonataValues.IsTrue(left) ? left : Evaluate(node.Parts[1], input, scope);
+                return JsonataValues.IsTrue(left) ? left : Evaluate(node.Right, input, scope);
             case "??":
-                return left != Nothing ? left : Evaluate(node.Parts[1], input, scope);
-            case "~>" when node.Parts[1].Kind == JsonataKind.Call:
-                // The left operand becomes the call's first argument.
-                return Evaluate(
-                    node.Parts[1] with
-                    {
-                        Parts = [node.Parts[1].Parts[0], node.Parts[0], .. node.Parts[1].Parts.Skip(1)],
-                    },
-                    input,
-                    scope);
+                return left != Nothing ? left : Evaluate(node.Right, input, scope);
             case "~>":
-                var function = Evaluate(node.Parts[1], input, scope) as JsonataFunction
+                var function = Evaluate(node.Right, input, scope) as JsonataFunction
                     ?? throw new JsonataException("Behind '~>' stands no function.");
                 if (left is JsonataFunction first)
                 {
@@ -590,7 +592,7 @@ internal sealed class JsonataEvaluator
 
                 return function.Apply([left]);
             default:
-                return JsonataOperators.Apply(node.Text, left, Evaluate(node.Parts[1], input, scope));
+                return JsonataOperators.Apply(node.Operator, left, Evaluate(node.Right, input, scope));
         }
     }
 }

@@ -1,3 +1,5 @@
+using static Milena.Schemas.Rules.JsonataNode;
+
 namespace Milena.Schemas.Rules;
 
 /// <summary>Parses a JSONata expression: <see href="https://docs.jsonata.org/"/>.</summary>
@@ -128,14 +130,13 @@ internal sealed class JsonataParser
             _token = _lexer.Next(afterValue: true);
             return token.Kind switch
             {
-                JsonataTokenKind.Variable => new JsonataNode(JsonataKind.Variable, token.Text),
+                JsonataTokenKind.Variable => new Variable(token.Text),
                 JsonataTokenKind.Name when token.Text is "function" or "λ" && IsNext("(") => ReadLambda(),
-                JsonataTokenKind.Name when token.Text is "true" or "false" =>
-                    new JsonataNode(JsonataKind.Literal) { Value = token.Text == "true" },
-                JsonataTokenKind.Name when token.Text == "null" => new JsonataNode(JsonataKind.Literal),
-                JsonataTokenKind.Name => new JsonataNode(JsonataKind.Name, token.Text),
+                JsonataTokenKind.Name when token.Text is "true" or "false" => new Literal(token.Text == "true"),
+                JsonataTokenKind.Name when token.Text == "null" => new Literal(null),
+                JsonataTokenKind.Name => new Field(token.Text),
                 JsonataTokenKind.End => throw new JsonataException("The expression is no JSONata: it ends too early."),
-                _ => new JsonataNode(JsonataKind.Literal) { Value = token.Value },
+                _ => new Literal(token.Value),
             };
         }
 
@@ -143,36 +144,32 @@ internal sealed class JsonataParser
         switch (token.Text)
         {
             case "*":
-                return new JsonataNode(JsonataKind.Wildcard);
+                return new Wildcard();
             case "**":
-                return new JsonataNode(JsonataKind.Descendants);
+                return new Descendants();
             case "-":
                 var operand = ReadExpression(NegationPrecedence);
-                if (operand is { Kind: JsonataKind.Literal, Value: long or double })
+                if (operand is Literal { Value: long or double } number)
                 {
-                    return operand with { Value = JsonataValues.Negate(operand.Value) };
+                    return number with { Value = JsonataValues.Negate(number.Value) };
                 }
 
-                return new JsonataNode(JsonataKind.Negation, "-", operand);
+                return new Negation(operand);
             case "(":
-                return new JsonataNode(JsonataKind.Block, "", ReadList(")", ";"));
+                return new Block(ReadList(")", ";"));
             case "[":
-                return new JsonataNode(JsonataKind.Array, "", ReadList("]", ","));
+                return new ArrayOf(ReadList("]", ","));
             case "{":
                 return ReadObject();
             case "|":
-                var parts = new List<JsonataNode> { ReadExpression(0) };
+                var location = ReadExpression(0);
                 RequireSymbol("|");
-                parts.Add(ReadExpression(0));
-                if (TryReadSymbol(","))
-                {
-                    parts.Add(ReadExpression(0));
-                }
-
+                var update = ReadExpression(0);
+                var deletion = TryReadSymbol(",") ? ReadExpression(0) : null;
                 RequireSymbol("|", afterValue: true);
-                return new JsonataNode(JsonataKind.Update, "", parts);
+                return new Transform(location, update, deletion);
             case "?":
-                return new JsonataNode(JsonataKind.Placeholder);
+                return new Placeholder();
             case "%":
                 throw new JsonataException("The parent operator '%' is not supported.");
             default:
@@ -197,14 +194,14 @@ internal sealed class JsonataParser
         return items;
     }
 
-    private JsonataNode ReadObject()
+    private ObjectOf ReadObject()
     {
-        var members = new List<JsonataNode>();
+        var members = new List<(JsonataNode, JsonataNode)>();
         while (!IsNext("}"))
         {
-            members.Add(ReadExpression(0));
+            var key = ReadExpression(0);
             RequireSymbol(":");
-            members.Add(ReadExpression(0));
+            members.Add((key, ReadExpression(0)));
             if (!TryReadSymbol(","))
             {
                 break;
@@ -212,10 +209,10 @@ internal sealed class JsonataParser
         }
 
         RequireSymbol("}", afterValue: true);
-        return new JsonataNode(JsonataKind.Object, "", members);
+        return new ObjectOf(members);
     }
 
-    private JsonataNode ReadLambda()
+    private Lambda ReadLambda()
     {
         RequireSymbol("(");
         var parameters = new List<string>();
@@ -245,7 +242,7 @@ internal sealed class JsonataParser
         RequireSymbol("{");
         var body = ReadExpression(0);
         RequireSymbol("}", afterValue: true);
-        return new JsonataNode(JsonataKind.Lambda, "", body) { Parameters = parameters, Value = signature };
+        return new Lambda(parameters, signature, body);
     }
 
     private JsonataNode ReadOperator(JsonataNode left, int precedence)
@@ -260,11 +257,8 @@ internal sealed class JsonataParser
                 return ReadFilter(left);
             case "(":
                 var arguments = ReadList(")", ",");
-                return new JsonataNode(
-                    arguments.Exists(argument => argument.Kind == JsonataKind.Placeholder)
-                        ? JsonataKind.PartialCall
-                        : JsonataKind.Call,
-                    "", [left, .. arguments]);
+                var isPartial = arguments.Exists(argument => argument is Placeholder);
+                return isPartial ? new PartialCall(left, arguments) : new Call(left, arguments);
             case "{":
                 if (left.Group is not null)
                 {
@@ -276,46 +270,37 @@ internal sealed class JsonataParser
                 return ReadSort(left);
             case "?":
                 var then = ReadExpression(0);
-                if (TryReadSymbol(":"))
-                {
-                    return new JsonataNode(JsonataKind.Condition, "", left, then, ReadExpression(0));
-                }
-
-                return new JsonataNode(JsonataKind.Condition, "", left, then);
+                return new Condition(left, then, TryReadSymbol(":") ? ReadExpression(0) : null);
             case ":=":
-                if (left is not { Kind: JsonataKind.Variable, Filters: [], Group: null })
+                if (left is not Variable { Filters: [], Group: null } variable)
                 {
                     throw new JsonataException("The expression is no JSONata: ':=' needs a variable before it.");
                 }
 
                 // Lowering the precedence by one makes the assignment right-associative.
-                return new JsonataNode(JsonataKind.Binding, left.Text, ReadExpression(precedence - 1));
+                return new Assignment(variable.Name, ReadExpression(precedence - 1));
             default:
-                return new JsonataNode(JsonataKind.Binary, sign, left, ReadExpression(precedence));
+                return new Binary(sign, left, ReadExpression(precedence));
         }
     }
 
     /// <summary>Appends a step to a path, so that <c>a.b.c</c> becomes one flat list of steps.</summary>
-    private static JsonataNode AppendPathStep(JsonataNode left, JsonataNode right)
+    private static PathOf AppendPathStep(JsonataNode left, JsonataNode right)
     {
-        if (Array.Exists(
-            [left, right], step => step is { Kind: JsonataKind.Literal, Value: not (string or JsonataFunction) }))
+        if (Array.Exists([left, right], step => step is Literal { Value: not (string or JsonataFunction) }))
         {
             throw new JsonataException(
                 "The expression is no JSONata: a number, a boolean or null cannot be a step of a path.");
         }
 
-        var earlierSteps = left is { Kind: JsonataKind.Path, Group: null } ? left.Parts : [ToPathStep(left)];
-        return new JsonataNode(JsonataKind.Path, "", [.. earlierSteps, ToPathStep(right)])
-        {
-            KeepsArray = left.KeepsArray || right.KeepsArray,
-        };
+        var earlierSteps = left is PathOf { Group: null } path ? path.Steps : [ToPathStep(left)];
+        return new PathOf([.. earlierSteps, ToPathStep(right)]) { KeepsArray = left.KeepsArray || right.KeepsArray };
     }
 
     /// <summary>In a path, a string literal is a field name.</summary>
     private static JsonataNode ToPathStep(JsonataNode node) =>
-        node is { Kind: JsonataKind.Literal, Value: string name }
-            ? node with { Kind = JsonataKind.Name, Text = name }
+        node is Literal { Value: string name }
+            ? new Field(name) { Filters = node.Filters, Group = node.Group, KeepsArray = node.KeepsArray }
             : node;
 
     private JsonataNode ReadFilter(JsonataNode left)
@@ -334,26 +319,18 @@ internal sealed class JsonataParser
 
         // In a path, the filter belongs to the last step: it is applied separately to that step's results for each
         // input item.
-        if (left.Kind == JsonataKind.Path)
+        if (left is PathOf { Steps: [.., var last] } path)
         {
-            return left with
-            {
-                Parts =
-                [
-                    .. left.Parts.SkipLast(1),
-                    left.Parts[^1] with { Filters = [.. left.Parts[^1].Filters, filter] },
-                ],
-            };
+            return path with { Steps = [.. path.Steps.SkipLast(1), last with { Filters = [.. last.Filters, filter] }] };
         }
 
         return left with { Filters = [.. left.Filters, filter] };
     }
 
-    private JsonataNode ReadSort(JsonataNode left)
+    private PathOf ReadSort(JsonataNode left)
     {
         RequireSymbol("(");
-        var terms = new List<JsonataNode>();
-        var descending = new List<bool>();
+        var terms = new List<(JsonataNode, bool)>();
         do
         {
             var isDescending = TryReadSymbol(">");
@@ -362,18 +339,11 @@ internal sealed class JsonataParser
                 TryReadSymbol("<");
             }
 
-            descending.Add(isDescending);
-            terms.Add(ReadExpression(0));
+            terms.Add((ReadExpression(0), isDescending));
         }
         while (TryReadSymbol(","));
         RequireSymbol(")", afterValue: true);
-        var sort = new JsonataNode(JsonataKind.Sort, "", terms) { Descending = descending };
-        return new JsonataNode(
-            JsonataKind.Path,
-            "",
-            left is { Kind: JsonataKind.Path, Group: null } ? [.. left.Parts, sort] : [left, sort])
-        {
-            KeepsArray = left.KeepsArray
-        };
+        var earlierSteps = left is PathOf { Group: null } path ? path.Steps : [left];
+        return new PathOf([.. earlierSteps, new Sort(terms)]) { KeepsArray = left.KeepsArray };
     }
 }

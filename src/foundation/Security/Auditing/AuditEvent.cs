@@ -3,7 +3,7 @@ namespace Milena.Security.Auditing;
 /// <summary>An event for the audit log. It holds names, addresses and decisions, never a request's payload.</summary>
 /// <param name="Method">What the client asked for, such as <c>kafka.CreateTopics</c>.</param>
 /// <param name="Host">The client's address without its port.</param>
-public abstract record AuditEvent(DateTimeOffset Time, string Method, string Host)
+public closed record AuditEvent(DateTimeOffset Time, string Method, string Host)
 {
     /// <summary>
     /// Texts are cut to this length, because clients choose some of them and thousands of events may be queued.

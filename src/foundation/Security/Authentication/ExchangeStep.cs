@@ -1,12 +1,8 @@
 namespace Milena.Security.Authentication;
 
 /// <summary>The result of one message of a SASL exchange.</summary>
-public abstract record ExchangeStep
+public closed record ExchangeStep
 {
-    private ExchangeStep()
-    {
-    }
-
     /// <summary>Sets <see cref="Accepted.Credential"/>. Other steps stay as they are.</summary>
     internal ExchangeStep AttachCredential(SessionCredential credential) =>
         this is Accepted accepted ? accepted with { Credential = credential } : this;

@@ -16,7 +16,7 @@ internal interface INodeChange
 }
 
 /// <param name="Message">What happens now, or what the operator must do.</param>
-internal abstract record NodeStep(string Message)
+internal closed record NodeStep(string Message)
 {
     public sealed record Move(string Message, IReadOnlyDictionary<TopicPartition, IReadOnlyList<int>> Replicas)
         : NodeStep(Message)

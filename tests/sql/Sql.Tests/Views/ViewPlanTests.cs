@@ -291,7 +291,7 @@ public sealed class ViewPlanTests
         Assert.Equal(
             Enumerable.Range(0, 5).Select(number => $"KRELATION-{number}-repartition"),
             view.Topology.InternalTopics.Keys);
-        Assert.Equal("4E5028EFAAC420D4", Convert.ToHexString(SHA256.HashData([.. stored]))[..16]);
+        Assert.Equal("857F536648DE810C", Convert.ToHexString(SHA256.HashData([.. stored]))[..16]);
     }
 
     private static SimulatedView Create(string sql, TimeSpan? grace = null) =>

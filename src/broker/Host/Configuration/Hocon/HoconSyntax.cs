@@ -8,7 +8,7 @@ namespace Milena.Host.Configuration.Hocon;
 internal sealed record Assignment(int Position, string[] Path, IReadOnlyList<Part> Parts);
 
 /// <summary>A piece of a value, as it is written.</summary>
-internal abstract record Part
+internal closed record Part
 {
     public sealed record Literal(string Text, bool IsQuoted) : Part;
 
@@ -25,7 +25,7 @@ internal abstract record Part
 
 /// <summary>A value without substitutions.</summary>
 /// <param name="Position">The character index of the key that the value was assigned to.</param>
-internal abstract record Value(int Position)
+internal closed record Value(int Position)
 {
     /// <param name="Text">Null for <c>null</c>. Numbers and booleans stay as they are written.</param>
     public sealed record Scalar(int Position, string? Text) : Value(Position);

@@ -13,7 +13,7 @@ internal sealed class CommittedFeed(
 {
     private const int ChunkBytes = 1 << 20;
 
-    private abstract record Event
+    private closed record Event
     {
         /// <summary>All records below the high watermark are committed.</summary>
         public sealed record Decided(long HighWatermark) : Event;

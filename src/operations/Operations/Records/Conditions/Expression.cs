@@ -1,7 +1,7 @@
 namespace Milena.Operations.Records.Conditions;
 
 /// <summary>A part of a condition, which is evaluated for a record.</summary>
-internal abstract record Expression
+internal closed record Expression
 {
     /// <summary>Evaluates the expression for a record.</summary>
     /// <returns>Null if the value is null, missing or cannot be computed.</returns>
@@ -11,7 +11,7 @@ internal abstract record Expression
 }
 
 /// <summary>An expression that is true or false, and can be an operand of AND and OR.</summary>
-internal abstract record Test : Expression
+internal closed record Test : Expression
 {
     public sealed override ConditionValue Of(RecordValues record) => ConditionValue.Of(IsTrue(record));
 
