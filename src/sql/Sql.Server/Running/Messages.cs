@@ -1,7 +1,6 @@
 using Milena.Platform;
 using Milena.Sql.Execution;
 using Milena.Sql.Parsing;
-using Milena.Sql.Server.Commands;
 
 namespace Milena.Sql.Server.Running;
 
@@ -12,9 +11,9 @@ internal static class Messages
     /// <param name="query">The query that the change started, if any.</param>
     public static string DescribeChange(Change change, Catalog before, Plan? query) => change switch
     {
-        _ when query?.Sink.View is not null =>
-            $"Created materialized view {query.Sink.Name}, which the query {query.Id} keeps current",
-        _ when query is not null => $"Created query with ID {query.Id}",
+        AddQuery { Sink.View: not null } add =>
+            $"Created materialized view {add.Sink.Name}, which the query {query!.Id} keeps current",
+        AddQuery => $"Created query with ID {query!.Id}",
         AddSource { Source.IsTable: true } => "Table created",
         AddSource => "Stream created",
         RemoveSource remove => $"Source `{remove.Name}` (topic: {before.Find(remove.Name).Topic}) was dropped.",
@@ -27,7 +26,7 @@ internal static class Messages
             $"System property '{setting.Name}' was set to '{Redactor.GetDisplayValue(setting.Name, setting.Value)}'.",
         AddType add => $"Type '{add.Name}' created as {add.Type}",
         RemoveType remove => $"Dropped type '{remove.Name}'",
-        _ => "Statement executed",
+        EditCatalog or RecoverQuery => "Statement executed",
     };
 
     /// <summary>
@@ -61,19 +60,6 @@ internal static class Messages
 
         return $"Records go round in a loop, {string.Join(" -> ", loop)}, until a WHERE stops them. "
             + $"If none does, the topics grow without an end: TERMINATE {insert.Id};";
-    }
-
-    /// <summary>Adds a line to the warnings if a node of an earlier release cannot apply the change.</summary>
-    public static string? AddReleaseWarning(string? warnings, Change change, SqlOptions options)
-    {
-        if (SavedPlan.FindRequiredRelease(change) is not { } level || options.FindBrokerBelow(level) is not { } broker)
-        {
-            return warnings;
-        }
-
-        var warning = $"Node {broker} runs a release before 0.{level}.0. Such a node waits at this statement, and "
-            + "applies no later SQL statements until it is upgraded.";
-        return $"{warnings}\n{warning}".TrimStart();
     }
 
     /// <summary>The message for a statement that had nothing to change.</summary>
