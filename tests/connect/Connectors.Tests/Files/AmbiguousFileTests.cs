@@ -117,41 +117,6 @@ public class AmbiguousFileTests
     public Task A_schema_field_missing_from_every_json_object_is_reported(string text, string records, string notice) =>
         CheckAsync(CreateJsonSource(SchemaOf(("id", "INT64"), ("unit_price", "FLOAT64"))), text, records, notice);
 
-    /// <remarks>
-    /// An offset without a "rules" entry comes from an older version, whose parsing rules must still apply.
-    /// </remarks>
-    [Theory]
-    [InlineData("product,36,38,40\nHat,5,0,7\nCap,1,1,2\n",
-        "column01=Hat column02=5 column03=0 column04=7|column01=Cap column02=1 column03=1 column04=2")]
-    [InlineData(
-        "id,item,price\n1,Tea,3,50\n2,Cake,4,20\n3,Pie,5,10\n",
-        "column01=2 id=Cake item=4 price=20|column01=3 id=Pie item=5 price=10")]
-    [InlineData("id;n\n1;1,00\n2;850,00-\n3;2,50\n", "id=2 n=850,00-|id=3 n=2,50")]
-    [InlineData("n;p\n1;1,5\n974 760 673;2,5\n5;3,5\n", "n=974760673 p=2.5|n=5 p=3.5")]
-    public async Task A_file_partly_read_before_an_upgrade_is_finished_with_the_old_parsing_rules(
-        string text, string rest)
-    {
-        await using var source = FolderSource.OfCsv(("batch.size", "1"));
-        var modified = new DateTimeOffset(File.GetLastWriteTimeUtc(source.Write("a.csv", text)))
-            .ToUnixTimeMilliseconds();
-        source.SetOffset(
-            new Dictionary<string, object?> { ["fileName"] = "a.csv" },
-            new Dictionary<string, object?>
-            {
-                ["offset"] = 1L,
-                ["length"] = (long)text.Length,
-                ["modified"] = modified,
-                ["print"] = "0123456789abcdef",
-                ["finished"] = false,
-            });
-        await source.StartAsync();
-
-        var first = Assert.Single(await source.PollAsync());
-        await source.RestartAsync();
-
-        Assert.Equal(rest, string.Join('|', Rows.Of([first, .. await source.ReadAsync(1)])));
-    }
-
     [Fact]
     public Task A_string_column_does_not_influence_the_decimal_separator_of_another_column() => CheckAsync(
         FolderSource.OfCsv(SchemaOf(("floors", "STRING"), ("weight", "FLOAT64"))),

@@ -92,21 +92,6 @@ public class GuessedTypeTests
             expected.Length == 0 ? notice.Length == 0 : notice.Contains(expected, StringComparison.Ordinal), notice);
     }
 
-    [Fact]
-    public async Task A_file_partly_read_with_older_rules_keeps_its_numeric_type_and_causes_a_notice()
-    {
-        await using var source = await FolderSource.OfCsv(("batch.size", "1")).StartAsync();
-        source.Write("a.csv", "id,clone\n1,2310009E13\n2,2610028E06\n");
-        var first = Assert.Single(await source.PollAsync());
-        // Version 2 of the parsing rules read codes such as 2310009E13 as numbers.
-        source.SetOffset(first.SourcePartition, new Dictionary<string, object?>(first.SourceOffset) { ["rules"] = 2L });
-
-        await source.RestartAsync();
-
-        Assert.Equal("id:int64 clone:float64", Rows.TypesOf(Assert.Single(await source.ReadAsync(1))));
-        Assert.Contains("'2310009E13' in line 2", source.Reported["a.csv"], StringComparison.Ordinal);
-    }
-
     [Theory]
     [InlineData(false, "0.12345678901234567890", true)]
     [InlineData(false, "1e999", true)]

@@ -7,7 +7,7 @@ namespace Milena.Connectors.Files;
 /// Collects which types and formats fit the cells of one column. <see cref="ColumnTypes"/> chooses the column's type
 /// from this.
 /// </summary>
-internal sealed class ColumnGuess(DateNotations dateNotations, ReadingRules rules)
+internal sealed class ColumnGuess(DateNotations dateNotations)
 {
     private const int MaxValueLength = 48;
 
@@ -197,7 +197,7 @@ internal sealed class ColumnGuess(DateNotations dateNotations, ReadingRules rule
     /// </summary>
     public bool Fits(ReadOnlySpan<byte> cell)
     {
-        var other = new ColumnGuess(dateNotations, rules);
+        var other = new ColumnGuess(dateNotations);
         other.Add(cell, line: 0);
         return (Numbers.AllCellsFit && other.Numbers.AllCellsFit)
             || (Dates.AllCellsFit && other.Dates.AllCellsFit)
@@ -249,12 +249,8 @@ internal sealed class ColumnGuess(DateNotations dateNotations, ReadingRules rule
         return isPlaceholder ? Fit.Placeholder : null;
     }
 
-    /// <summary>
-    /// Whether enough cells are of one kind to infer their format. <see cref="ReadingRules.First"/> requires all cells;
-    /// later rules tolerate a few bad ones.
-    /// </summary>
-    private bool CanInferFormat(Tally tally) =>
-        rules == ReadingRules.First ? tally.AllCellsFit : tally is { IsMajority: true, IsUniform: true };
+    /// <summary>Whether enough cells are of one kind to infer their format. A few bad ones are tolerated.</summary>
+    private static bool CanInferFormat(Tally tally) => tally is { IsMajority: true, IsUniform: true };
 
     /// <param name="word">At most five letters long, so that different spellings have different hashes.</param>
     private void AddWord(ref FormatChoice choice, ReadOnlySpan<byte> word, long line)
@@ -285,7 +281,7 @@ internal sealed class ColumnGuess(DateNotations dateNotations, ReadingRules rule
 
     private Fit AddNumber(ReadOnlySpan<byte> cell, long line)
     {
-        var number = rules == ReadingRules.First ? cell : NumberNotation.NormalizeMinus(cell);
+        var number = NumberNotation.NormalizeMinus(cell);
         var shapes = NumberNotation.GetShapes(number);
         if ((shapes & _shapes) == 0)
         {

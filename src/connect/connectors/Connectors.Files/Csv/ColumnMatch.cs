@@ -18,7 +18,7 @@ internal static class ColumnMatch
         var matches = value.Fields.Select(
             field => namedColumns.FirstOrDefault(column => column.Name.Equals(field.Name, comparison))).ToList();
         var hasSameNames = matches.Any(column => column is not null);
-        if (!isCaseSensitive && file.Rules != ReadingRules.First)
+        if (!isCaseSensitive)
         {
             for (var i = 0; i < matches.Count; i++)
             {

@@ -31,11 +31,7 @@ internal sealed record CellType(CellKind Kind, char Point = '.', DateNotation? S
 /// </summary>
 /// <param name="typedColumns">The columns to which the user's schema gives another type than text.</param>
 internal sealed class ColumnTypes(
-    CsvTable table,
-    IReadOnlyList<CsvColumn> typedColumns,
-    CsvSettings settings,
-    SchemaSettings schemas,
-    ReadingRules rules)
+    CsvTable table, IReadOnlyList<CsvColumn> typedColumns, CsvSettings settings, SchemaSettings schemas)
 {
     // The decimal sign of the file: the user's setting, or else the sign on which all columns of numbers agree. Columns
     // of text are not asked, because '1,2' in them may be a list.
@@ -111,7 +107,7 @@ internal sealed class ColumnTypes(
         // Files with semicolons usually have a decimal comma. Assume one if the field's type agrees: 1,250 in a field
         // with decimals, or 1.250 in a field of whole numbers.
         var typeSuggestsComma = cells.Ambiguous is { } number && number.Text.Contains(',') != isWhole;
-        var prefersComma = rules != ReadingRules.First && table.Dialect.Separator == ';' && typeSuggestsComma;
+        var prefersComma = table.Dialect.Separator == ';' && typeSuggestsComma;
         var defaultSign = prefersComma ? ',' : '.';
         var sign = cells.DecimalSign ?? _decimalSign ?? defaultSign;
         return new CellType(CellKind.Number, sign, Doubt: FindNumberWarning(cells, sign));
@@ -158,20 +154,20 @@ internal sealed class ColumnTypes(
             return new CellType(CellKind.Whole, Doubt: FindNumberWarning(cells, '.'));
         }
 
-        if (rules != ReadingRules.First && cells.Rounded is { } rounded)
+        if (cells.Rounded is { } rounded)
         {
             return KeepAsText(
                 $"{rounded} may be a code that a spreadsheet has rounded. Restore its digits, or set the type in {SchemaConfig.Value}");
         }
 
-        if (rules >= ReadingRules.Third && cells.Code is { } code)
+        if (cells.Code is { } code)
         {
             return KeepAsText($"{code} is more likely a code than a power of ten. {SchemaConfig.Value} decides");
         }
 
         char? defaultSign = table.Dialect.Separator == ',' ? '.' : null;
         var sign = cells.DecimalSign ?? _decimalSign ?? defaultSign;
-        var hasFractions = rules == ReadingRules.First || cells.HasFractions(sign);
+        var hasFractions = cells.HasFractions(sign);
         if (cells.HasSpaces && !hasFractions)
         {
             // Digits in groups stay text, because company, account and telephone numbers are written that way too.

@@ -21,8 +21,7 @@ internal sealed partial record CsvHeader(
     /// <param name="storedStart">
     /// The guess that an earlier run stored in the offset; null for a new file. Only the user's settings override it.
     /// </param>
-    public static CsvHeader Find(
-        CsvSample sample, CsvSettings settings, HeaderGuess guess, ReadingRules rules, TableStart? storedStart)
+    public static CsvHeader Find(CsvSample sample, CsvSettings settings, HeaderGuess guess, TableStart? storedStart)
     {
         var rows = sample.Rows;
         var first = settings.HasHeader == false ? 0 : CountTitles(sample, settings);
@@ -31,7 +30,7 @@ internal sealed partial record CsvHeader(
             return new CsvHeader(rows.Count, [], HasNames: false, []);
         }
 
-        if (rules != ReadingRules.First && settings is { HasHeader: not false, SkippedLines: null })
+        if (settings is { HasHeader: not false, SkippedLines: null })
         {
             first = CorrectTitleCount(sample, first, guess, settings.HasHeader == true);
         }
@@ -78,28 +77,22 @@ internal sealed partial record CsvHeader(
             return new CsvHeader(first, [.. Enumerable.Repeat("", sample.Width)], HasNames: false, warnings);
         }
 
-        var names = ReadColumnNames(sample, first, rules, warnings);
+        var names = ReadColumnNames(sample, first, warnings);
         return new CsvHeader(first + 1, names, HasNames: true, warnings);
     }
 
-    private static List<string> ReadColumnNames(
-        CsvSample sample, int headerRow, ReadingRules rules, List<string> warnings)
+    private static List<string> ReadColumnNames(CsvSample sample, int headerRow, List<string> warnings)
     {
         var names = sample.Rows[headerRow].Select(name => Spaces().Replace(name, " ")).ToList();
         var dataRows = sample.Rows.Skip(headerRow + 1).Where(row => CountFilledCells(row) > 0).ToList();
         var lacksOneName = names.Count == sample.Width - 1
             && dataRows.Any(row => row.Length == sample.Width && row[^1].Length > 0);
-        if (lacksOneName && (rules == ReadingRules.First || HaveRowNames(sample, dataRows)))
+        if (lacksOneName && HaveRowNames(sample, dataRows))
         {
             names.Insert(0, "");
             warnings.Add(
                 "Its rows have more cells than the header. The first cell is taken for the row's name, as R writes tables, "
                     + "and the header for the cells behind it. Give every column a name if that is wrong.");
-        }
-
-        while (rules == ReadingRules.First && names.Count < sample.Width)
-        {
-            names.Add("");
         }
 
         return names;
@@ -108,7 +101,7 @@ internal sealed partial record CsvHeader(
     /// <summary>
     /// Counts the rows above the table: empty rows, and titles that fill at most half as many cells as a usual row.
     /// </summary>
-    private static int CountTitles(CsvSample sample, CsvSettings settings)
+    public static int CountTitles(CsvSample sample, CsvSettings settings)
     {
         var rows = sample.Rows;
         var filled = rows.Where(row => row.Length == sample.Width)

@@ -33,7 +33,7 @@ internal sealed record CsvLayout(
             .ToList()
             ?? [];
         var reader = new CellReader(schemas.Dates);
-        var types = new ColumnTypes(table, typed, settings, schemas, file.Rules);
+        var types = new ColumnTypes(table, typed, settings, schemas);
         List<(Field Field, CsvColumn Column, CellType Type)> fields;
         if (pairs is null)
         {

@@ -178,7 +178,7 @@ internal sealed class CsvRecordReader : RecordReader
             return raw;
         }
 
-        if (_file.Rules != ReadingRules.First && CsvRows.HasLoneQuote(raw, _settings.Quote, out var inner))
+        if (CsvRows.HasLoneQuote(raw, _settings.Quote, out var inner))
         {
             return inner;
         }

@@ -57,6 +57,27 @@ internal static class CsvSniffer
 
     public static CsvSample Find(OpenedFile file, CsvSettings settings, Encoding encoding)
     {
+        var splits = ListSplits(file, settings, encoding);
+        if (splits is [var given])
+        {
+            return given;
+        }
+
+        // The guess is made even for a stored separator, because it has the warnings.
+        var guess = ChooseBestSplit(splits);
+        if (guess.Dialect.Separator == file.Layout.Separator)
+        {
+            return guess;
+        }
+
+        return splits.Find(split => split.Dialect.Separator == file.Layout.Separator) ?? guess;
+    }
+
+    /// <summary>
+    /// Splits the start of a file at the separator that the user or the file names, or else at each candidate.
+    /// </summary>
+    public static List<CsvSample> ListSplits(OpenedFile file, CsvSettings settings, Encoding encoding)
+    {
         var sample = ReadSample(file, encoding, out var isWhole);
         var separator = settings.Separator;
         var skipped = settings.SkippedLines ?? 0;
@@ -81,20 +102,16 @@ internal static class CsvSniffer
         {
             HasStrictQuotes = settings.HasStrictQuotes,
         };
-        if (separator is not null)
-        {
-            return SplitSample(dialect, sample, isWhole);
-        }
+        char[] candidates = separator is { } named ? [named] : Separators;
+        return [.. candidates.Select(SplitAt)];
 
-        var splits = Separators.Select(
-            character => SplitSample(dialect with { Separator = character }, sample, isWhole));
-        return ChooseBestSplit([.. splits], file.Rules);
+        CsvSample SplitAt(char candidate) => SplitSample(dialect with { Separator = candidate }, sample, isWhole);
     }
 
-    /// <param name="splits">The sample, split at each of the <see cref="Separators"/>.</param>
-    private static CsvSample ChooseBestSplit(List<CsvSample> splits, ReadingRules rules)
+    /// <summary>Chooses among the results of <see cref="ListSplits"/> by the widths of their rows alone.</summary>
+    public static CsvSample ChooseByWidths(List<CsvSample> splits)
     {
-        var candidates = splits.Where(split => split.Width > 1).ToList();
+        var candidates = splits.FindAll(split => split.Width > 1);
 
         // Favor a consistent row width, and give more weight to splits with more columns.
         var best = candidates.MaxBy(split => split.Share * (1 - (1d / split.Width))) ?? splits[^1];
@@ -108,7 +125,15 @@ internal static class CsvSniffer
                 ?? best;
         }
 
-        if (rules != ReadingRules.First && best is { Width: > 1, Rows: [[_], ..] })
+        return best;
+    }
+
+    /// <param name="splits">The sample, split at each of the <see cref="Separators"/>.</param>
+    private static CsvSample ChooseBestSplit(List<CsvSample> splits)
+    {
+        var candidates = splits.FindAll(split => split.Width > 1);
+        var best = ChooseByWidths(splits);
+        if (best is { Width: > 1, Rows: [[_], ..] })
         {
             // The first row lacks this separator, so it may belong to the cells: lists such as a|b|c, or one column of
             // numbers such as 3,50.

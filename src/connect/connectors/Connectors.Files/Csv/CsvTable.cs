@@ -40,13 +40,12 @@ internal sealed class CsvExaminer(OpenedFile file, CsvSettings settings, SchemaS
     /// <exception cref="DataException">The file is not a table.</exception>
     public CsvTable Examine(CancellationToken cancellation)
     {
-        var encoding = Charsets.ResolveEncoding(
-            file, settings.Charset, CsvConfig.Charset, out var notices, cancellation);
+        var encoding = FileCharset.Resolve(file, settings.Charset, CsvConfig.Charset, out var notices, cancellation);
         var sample = CsvSniffer.Find(file, settings, encoding);
         var fields = schemas.Value?.Fields.ToList() ?? [];
-        var header = CsvHeader.Find(
-            sample, settings, new HeaderGuess(fields, schemas.Dates, file.Rules), file.Rules, file.Table);
-        file.Table ??= new TableStart(sample.LineOf(header.FirstRow), header.HasNames);
+        var header = CsvHeader.Find(sample, settings, new HeaderGuess(fields, schemas.Dates), file.Layout.Table);
+        var start = file.Layout.Table ?? new TableStart(sample.LineOf(header.FirstRow), header.HasNames);
+        file.Layout = file.Layout with { Separator = sample.Dialect.Separator, Table = start };
         var rows = ScanRows(sample.Dialect, header, cancellation)
             ?? ScanRows(sample.Dialect with { HasLineBreaks = false }, header, cancellation)!;
         List<string> warnings = [.. notices, .. sample.Warnings, .. header.Warnings, .. rows.Warnings];
@@ -66,7 +65,7 @@ internal sealed class CsvExaminer(OpenedFile file, CsvSettings settings, SchemaS
             columns.Add(new CsvColumn(i, name, rows.Guesses[i]));
         }
 
-        var uncounted = sample.RowsBefore(file.Table.Line);
+        var uncounted = sample.RowsBefore(start.Line);
         return new CsvTable(
             rows.Dialect, header.FirstRow, uncounted, rows.Fillers, rows.End, rows.Guesses.Count, columns, warnings,
             rows.Problem);
@@ -78,7 +77,7 @@ internal sealed class CsvExaminer(OpenedFile file, CsvSettings settings, SchemaS
     /// </returns>
     private Rows? ScanRows(CsvDialect dialect, CsvHeader header, CancellationToken cancellation)
     {
-        var guesses = header.Names.Select(_ => new ColumnGuess(schemas.Dates, file.Rules)).ToList();
+        var guesses = header.Names.Select(_ => new ColumnGuess(schemas.Dates)).ToList();
         var notes = new List<(byte[] Text, long Line)>();
         var suspectRows = new SuspectRows(guesses.Count);
         CsvMalformedReason? malformedReason = null;
@@ -87,7 +86,7 @@ internal sealed class CsvExaminer(OpenedFile file, CsvSettings settings, SchemaS
         var followsEmptyRow = false;
         var fittingRows = 0L;
         var overlongRows = 0L;
-        var fillers = new FillerRows([], header.FirstRow, guesses.Count, file.Rules);
+        var fillers = new FillerRows([], header.FirstRow, guesses.Count);
         long? firstRepeatedHeaderLine = null;
         long? firstDashLine = null;
         string? problem = null;
@@ -188,7 +187,7 @@ internal sealed class CsvExaminer(OpenedFile file, CsvSettings settings, SchemaS
             throw new DataException($"{file.Name}, line {reader.LineNumber + dialect.SkippedLines}: {e.Message}", e);
         }
 
-        if (overlongRows > fittingRows && file.Rules != ReadingRules.First)
+        if (overlongRows > fittingRows)
         {
             // Most rows have too many cells, so the separator or the header is probably wrong. Refuse the file even if
             // bad records are tolerated. Otherwise it would be moved or deleted as finished, with few of its rows sent.
@@ -201,7 +200,7 @@ internal sealed class CsvExaminer(OpenedFile file, CsvSettings settings, SchemaS
     }
 
     /// <summary>Whether a row with text only in its first cell may be a note below the table.</summary>
-    private bool MayBeNote(CsvReader reader, List<ColumnGuess> columns, bool followsEmptyRow, int noteCount)
+    private static bool MayBeNote(CsvReader reader, List<ColumnGuess> columns, bool followsEmptyRow, int noteCount)
     {
         if (columns.Count <= 2 || noteCount >= MaxNotes)
         {
@@ -213,12 +212,7 @@ internal sealed class CsvExaminer(OpenedFile file, CsvSettings settings, SchemaS
             return true;
         }
 
-        if (reader.FieldCount != 1)
-        {
-            return false;
-        }
-
-        return file.Rules == ReadingRules.First || !columns[0].Fits(reader.GetSpan(0));
+        return reader.FieldCount == 1 && !columns[0].Fits(reader.GetSpan(0));
     }
 
     private static IEnumerable<string> DescribeSkippedLines(

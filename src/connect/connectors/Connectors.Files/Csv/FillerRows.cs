@@ -7,7 +7,7 @@ namespace Milena.Connectors.Files;
 /// <param name="Header">The header as it is written; empty for none.</param>
 /// <param name="FirstRow">The index of the row below the header.</param>
 /// <param name="Width">How many columns the table has.</param>
-internal sealed record FillerRows(byte[] Header, long FirstRow, int Width, ReadingRules Rules)
+internal sealed record FillerRows(byte[] Header, long FirstRow, int Width)
 {
     private static readonly SearchValues<byte> DashLineCharacters = SearchValues.Create("-=+:| \t,;"u8);
 
@@ -18,7 +18,7 @@ internal sealed record FillerRows(byte[] Header, long FirstRow, int Width, Readi
     {
         var row = reader.RawRecord;
         var byteOrderMark = "\uFEFF"u8;
-        if (Rules != ReadingRules.First && row.StartsWith(byteOrderMark))
+        if (row.StartsWith(byteOrderMark))
         {
             row = row[byteOrderMark.Length..];
         }
@@ -33,11 +33,6 @@ internal sealed record FillerRows(byte[] Header, long FirstRow, int Width, Readi
     /// <param name="row">The index of the reader's row.</param>
     public bool IsDashLine(CsvReader reader, long row)
     {
-        if (Rules == ReadingRules.First)
-        {
-            return false;
-        }
-
         var isBelowHeader = row == FirstRow && Header.Length > 0;
         var lacksSeparators = reader.FieldCount == 1 && Width > 1;
         if (!isBelowHeader && !lacksSeparators)

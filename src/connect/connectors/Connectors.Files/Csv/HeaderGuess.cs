@@ -10,7 +10,7 @@ namespace Milena.Connectors.Files;
 /// or for "data".
 /// </summary>
 /// <param name="fields">The fields of the user's schema; empty if there is none.</param>
-internal sealed class HeaderGuess(IReadOnlyList<Field> fields, DateNotations dates, ReadingRules rules)
+internal sealed class HeaderGuess(IReadOnlyList<Field> fields, DateNotations dates)
 {
     /// <summary>
     /// Common names of columns. If all columns hold text, types cannot distinguish the header from data, but these
@@ -40,13 +40,13 @@ internal sealed class HeaderGuess(IReadOnlyList<Field> fields, DateNotations dat
         // Concatenated files repeat their header. Leave such copies out of the rows that this row is compared with.
         var isUnique = row.Distinct().Count() == row.Length;
         var votes = CountVotes(row, [.. rows.Skip(at + 1).Where(other => !isUnique || !IsCopyOfHeader(other, row))]);
-        var guess = rules == ReadingRules.First ? WeighVotesByFirstRules(votes) : WeighVotes(row, votes);
+        var guess = WeighVotes(row, votes);
         if (fields.Count == 0)
         {
             return guess;
         }
 
-        var seemsHeader = rules != ReadingRules.First && guess.IsHeader && guess.IsUnambiguous;
+        var seemsHeader = guess.IsHeader && guess.IsUnambiguous;
         if (fieldMatches > 0)
         {
             var isHeader = fieldMatches * 2 == possibleMatches || seemsHeader;
@@ -75,12 +75,6 @@ internal sealed class HeaderGuess(IReadOnlyList<Field> fields, DateNotations dat
     /// <summary>Whether a row has several years, as the headers of statistics do.</summary>
     public static bool HasYears(string[] row) =>
         row.Count(cell => long.TryParse(cell, CultureInfo.InvariantCulture, out var year) && IsYear(year)) > 1;
-
-    private static (bool IsHeader, bool IsUnambiguous) WeighVotesByFirstRules(Votes votes)
-    {
-        var isUnopposed = votes.Repeats + votes.Values.Count + votes.OtherKinds == 0 && votes.HasUniqueYears;
-        return (IsHeader: isUnopposed, IsUnambiguous: !isUnopposed || votes.Names > 0);
-    }
 
     private static (bool IsHeader, bool IsUnambiguous) WeighVotes(string[] row, Votes votes)
     {
@@ -172,10 +166,10 @@ internal sealed class HeaderGuess(IReadOnlyList<Field> fields, DateNotations dat
     /// Whether a row is a copy of the header. In concatenated files a copy may begin with a byte order mark. The parser
     /// then keeps the quotes of its first cell, so that cell is not compared.
     /// </summary>
-    private bool IsCopyOfHeader(string[] other, string[] header)
+    private static bool IsCopyOfHeader(string[] other, string[] header)
     {
         var startsWithByteOrderMark = other is [['\uFEFF', ..], ..];
-        if (rules != ReadingRules.First && startsWithByteOrderMark)
+        if (startsWithByteOrderMark)
         {
             return other.Skip(1).SequenceEqual(header.Skip(1));
         }
@@ -184,8 +178,7 @@ internal sealed class HeaderGuess(IReadOnlyList<Field> fields, DateNotations dat
     }
 
     private bool IsField(string cell) => fields.Any(field =>
-        field.Name.Equals(cell, StringComparison.OrdinalIgnoreCase)
-            || (rules != ReadingRules.First && FieldNames.AreAlike(field.Name, cell)));
+        field.Name.Equals(cell, StringComparison.OrdinalIgnoreCase) || FieldNames.AreAlike(field.Name, cell));
 
     private Votes CountVotes(string[] row, List<string[]> below)
     {
@@ -193,8 +186,8 @@ internal sealed class HeaderGuess(IReadOnlyList<Field> fields, DateNotations dat
         for (var i = 0; i < row.Length; i++)
         {
             var text = row[i];
-            var cell = new ColumnGuess(dates, rules);
-            var column = new ColumnGuess(dates, rules);
+            var cell = new ColumnGuess(dates);
+            var column = new ColumnGuess(dates);
             var others = below.Where(other => i < other.Length).Select(other => other[i]).ToList();
             cell.Add(Encoding.UTF8.GetBytes(text), line: 0);
             others.ForEach(other => column.Add(Encoding.UTF8.GetBytes(other), line: 0));

@@ -17,7 +17,7 @@ internal sealed class ElfFormat(Encoding? charset, bool isTolerant) : FileFormat
 
     public override RecordReader Open(OpenedFile file, FileNotes notes, CancellationToken cancellation)
     {
-        var encoding = Charsets.ResolveAndReportEncoding(file, charset, notes, out var notices, cancellation);
+        var encoding = FileCharset.ResolveAndReport(file, charset, notes, out var notices, cancellation);
         // Validate the whole file first. If part of a bad file were sent, the corrected file would create duplicates.
         using (var trial =
             new Reader(file.Name, Charsets.OpenText(file, encoding), new BadRecords(file, null, isTolerant, [])))

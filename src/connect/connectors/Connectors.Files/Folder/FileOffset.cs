@@ -1,4 +1,7 @@
 using System.Collections;
+using System.Text;
+using Milena.Connect.Api;
+using Milena.TextFiles;
 
 namespace Milena.Connectors.Files;
 
@@ -13,13 +16,16 @@ namespace Milena.Connectors.Files;
 internal sealed record FileOffset(long Offset, long Length, long Modified, string Print, bool IsFinished)
     : IReadOnlyDictionary<string, object?>
 {
+    public const long CurrentVersion = 4;
     public const string PartitionKey = "fileName";
     public const string OffsetKey = "offset";
     public const string LengthKey = "length";
     private const string ModifiedKey = "modified";
     private const string PrintKey = "print";
     private const string FinishedKey = "finished";
-    private const string RulesKey = "rules";
+    private const string VersionKey = "rules";
+    private const string CharsetKey = "charset";
+    private const string SeparatorKey = "separator";
     private const string FirstLineKey = "firstLine";
     private const string HeaderKey = "header";
     private const string PassedKey = "passed";
@@ -30,9 +36,10 @@ internal sealed record FileOffset(long Offset, long Length, long Modified, strin
     /// </summary>
     public bool IsAtEnd { get; init; } = IsFinished;
 
-    public ReadingRules Rules { get; init; } = ReadingRules.Latest;
+    /// <summary>The version of the stored form, for <see cref="FileLayoutMigration"/>; null if it names none.</summary>
+    public long? Version { get; private init; } = CurrentVersion;
 
-    public TableStart? Table { get; init; }
+    public FileLayout Layout { get; init; } = FileLayout.Unknown;
 
     /// <summary>
     /// The stored value of <see cref="OpenedFile.LastHandledRecord"/>. It exceeds <see cref="Offset"/> if bad records
@@ -52,12 +59,22 @@ internal sealed record FileOffset(long Offset, long Length, long Modified, strin
                 [ModifiedKey] = Modified,
                 [PrintKey] = Print,
                 [FinishedKey] = IsFinished,
-                [RulesKey] = (long)Rules,
+                [VersionKey] = Version,
             };
-            if (Table is not null)
+            if (Layout.Charset is { } charset)
             {
-                map[FirstLineKey] = Table.Line;
-                map[HeaderKey] = Table.HasNames;
+                map[CharsetKey] = charset.WebName;
+            }
+
+            if (Layout.Separator is { } separator)
+            {
+                map[SeparatorKey] = separator.ToString();
+            }
+
+            if (Layout.Table is { } table)
+            {
+                map[FirstLineKey] = table.Line;
+                map[HeaderKey] = table.HasNames;
             }
 
             if (Passed > Offset)
@@ -78,6 +95,7 @@ internal sealed record FileOffset(long Offset, long Length, long Modified, strin
     object? IReadOnlyDictionary<string, object?>.this[string key] => Map[key];
 
     /// <returns>Null if the offset does not identify its file. The offsets of the Java connector do not.</returns>
+    /// <exception cref="ConnectException">Its character set or separator is invalid.</exception>
     public static FileOffset? Read(IReadOnlyDictionary<string, object?>? offset)
     {
         if (offset is null
@@ -90,15 +108,6 @@ internal sealed record FileOffset(long Offset, long Length, long Modified, strin
         var modified = offset.GetValueOrDefault(ModifiedKey) as long? ?? 0;
         var fingerprint = offset.GetValueOrDefault(PrintKey) as string ?? "";
         var isFinished = offset.GetValueOrDefault(FinishedKey) is true;
-
-        // An offset that a user has set has neither rules nor a fingerprint.
-        var rules = offset.GetValueOrDefault(RulesKey) switch
-        {
-            long edition and >= (long)ReadingRules.First and < (long)ReadingRules.Latest => (ReadingRules)edition,
-            null when offset.ContainsKey(PrintKey) => ReadingRules.First,
-            _ => ReadingRules.Latest,
-        };
-
         TableStart? table = null;
         if (offset.GetValueOrDefault(FirstLineKey) is long line)
         {
@@ -107,8 +116,8 @@ internal sealed record FileOffset(long Offset, long Length, long Modified, strin
 
         return new FileOffset(count, length, modified, fingerprint, isFinished)
         {
-            Rules = rules,
-            Table = table,
+            Version = offset.GetValueOrDefault(VersionKey) as long?,
+            Layout = new FileLayout(ReadCharset(offset), ReadSeparator(offset), table),
             Passed = offset.GetValueOrDefault(PassedKey) as long? ?? 0,
         };
     }
@@ -122,4 +131,23 @@ internal sealed record FileOffset(long Offset, long Length, long Modified, strin
         Map.GetEnumerator();
 
     IEnumerator IEnumerable.GetEnumerator() => Map.GetEnumerator();
+
+    private static Encoding? ReadCharset(IReadOnlyDictionary<string, object?> offset)
+    {
+        if (offset.GetValueOrDefault(CharsetKey) is not { } name)
+        {
+            return null;
+        }
+
+        return Encodings.Find($"{name}")
+            ?? throw new ConnectException($"The offset's {CharsetKey}, '{name}', is no known character set.");
+    }
+
+    private static char? ReadSeparator(IReadOnlyDictionary<string, object?> offset) =>
+        offset.GetValueOrDefault(SeparatorKey) switch
+        {
+            null => null,
+            string and [var separator] => separator,
+            var other => throw new ConnectException($"The offset's {SeparatorKey}, '{other}', is not one character."),
+        };
 }

@@ -28,8 +28,7 @@ internal sealed class FileRecordCursor : IDisposable
         CurrentOffset = new FileOffset(
             start, file.Found.Length, file.ModifiedMs, file.ComputeFingerprint(file.Found.Length), IsFinished: false)
         {
-            Rules = file.Rules,
-            Table = file.Table,
+            Layout = file.Layout,
             Passed = file.LastHandledRecord,
         };
         if (start > 0)

@@ -30,17 +30,8 @@ internal sealed class OpenedFile : IDisposable
 
     public string Name => Found.Name;
 
-    /// <summary>
-    /// The edition of the rules with which the reading of this file began. The task sets it from the stored offset,
-    /// before a format opens the file.
-    /// </summary>
-    public ReadingRules Rules { get; set; } = ReadingRules.Latest;
-
-    /// <summary>
-    /// Where the rows of a CSV file begin; null for other formats. It comes from the stored offset, or for a new file
-    /// from the CSV format's guess.
-    /// </summary>
-    public TableStart? Table { get; set; }
+    /// <summary>The task sets it from the stored offset. The format that opens the file guesses the rest.</summary>
+    public FileLayout Layout { get; set; } = FileLayout.Unknown;
 
     /// <summary>
     /// The number of the last record that is known to be sent or reported as dropped. Bad records up to it are not

@@ -31,6 +31,7 @@ internal sealed partial class SpoolTask(Func<ConfigValues, SpoolSettings, FileFo
     private ISourceTaskContext _context = null!;
     private SpoolSettings _settings = null!;
     private FileFormat _format = null!;
+    private FileLayoutMigration _migration = null!;
     private InputFolder _folder = null!;
     private FileCleanup _cleanup = null!;
     private FileNotes _notes = null!;
@@ -58,6 +59,7 @@ internal sealed partial class SpoolTask(Func<ConfigValues, SpoolSettings, FileFo
         _settings = SpoolSettings.FromConfig(config, context.ConnectorName);
         _format = createFormat(config, _settings);
         _format.Start(context);
+        _migration = new FileLayoutMigration(_format, config, _settings);
         _folder = new InputFolder(_settings, _format.Endings);
         _cleanup = new FileCleanup(_settings, context);
         _notes = new FileNotes(context);
@@ -257,8 +259,8 @@ internal sealed partial class SpoolTask(Func<ConfigValues, SpoolSettings, FileFo
                 return false;
             }
 
-            var start = RestoreProgress(file, offset);
-            file.ReplacesInvalidBytes = start > 0 || _settings.IsTolerant;
+            file.ReplacesInvalidBytes = _settings.IsTolerant;
+            var start = RestoreProgress(file, offset, cancellation);
             _notes.Report(found.Name, null);
             _cursor = new FileRecordCursor(file, _format.Open(file, _notes, cancellation), partition, _settings, start);
             return true;
@@ -322,7 +324,7 @@ internal sealed partial class SpoolTask(Func<ConfigValues, SpoolSettings, FileFo
 
     /// <summary>Applies the stored offset to a newly opened file, if it belongs to that file.</summary>
     /// <returns>How many records to skip.</returns>
-    private long RestoreProgress(OpenedFile file, FileOffset? offset)
+    private long RestoreProgress(OpenedFile file, FileOffset? offset, CancellationToken cancellation)
     {
         if (offset is null || !IsSameFile(offset, file))
         {
@@ -333,8 +335,9 @@ internal sealed partial class SpoolTask(Func<ConfigValues, SpoolSettings, FileFo
         file.LastHandledRecord = Math.Max(start, offset.Passed);
         if (start > 0)
         {
-            file.Rules = offset.Rules;
-            file.Table = offset.Table;
+            file.ReplacesInvalidBytes = true;
+            file.Layout = offset.Layout;
+            _migration.CompleteLayout(file, offset, cancellation);
         }
 
         return start;

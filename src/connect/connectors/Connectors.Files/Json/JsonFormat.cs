@@ -11,7 +11,7 @@ internal sealed class JsonFormat(SchemaSettings schemas, Encoding? charset, bool
 
     public override RecordReader Open(OpenedFile file, FileNotes notes, CancellationToken cancellation)
     {
-        var encoding = Charsets.ResolveAndReportEncoding(file, charset, notes, out var notices, cancellation);
+        var encoding = FileCharset.ResolveAndReport(file, charset, notes, out var notices, cancellation);
         var inferenceNotes = isTolerant ? null : notes;
         var valueSchema = schemas.Value
             ?? InferSchema(file, encoding, new BadRecords(file, inferenceNotes, isTolerant, notices), cancellation);
@@ -100,7 +100,7 @@ internal sealed class PlainJsonFormat(Encoding? charset, bool areTexts, bool isT
 
     public override RecordReader Open(OpenedFile file, FileNotes notes, CancellationToken cancellation)
     {
-        var encoding = Charsets.ResolveAndReportEncoding(file, charset, notes, out var notices, cancellation);
+        var encoding = FileCharset.ResolveAndReport(file, charset, notes, out var notices, cancellation);
         var rounded = new RoundedNumbers();
         if (!isTolerant)
         {

@@ -10,7 +10,7 @@ internal sealed partial class JsonRecordReader(
     OpenedFile file, Encoding encoding, BadRecords badRecords, Func<long, ReadOnlyMemory<byte>, FileRecord> make)
     : RecordReader
 {
-    private readonly JsonSplitter _splitter = new(Charsets.OpenText(file, encoding), file.Rules);
+    private readonly JsonSplitter _splitter = new(Charsets.OpenText(file, encoding));
     private long _recordNumber;
     private long _recordsToSkip;
 

@@ -8,7 +8,7 @@ namespace Milena.Connectors.Files;
 /// one value is in memory at a time.
 /// </summary>
 /// <param name="text">The text, in UTF-8.</param>
-internal sealed class JsonSplitter(Stream text, ReadingRules rules) : IDisposable
+internal sealed class JsonSplitter(Stream text) : IDisposable
 {
     private const int InitialBufferSize = 64 << 10;
     private const int MaxValueLength = 64 << 20;
@@ -54,7 +54,7 @@ internal sealed class JsonSplitter(Stream text, ReadingRules rules) : IDisposabl
             }
 
             // Skip a comment like white space, so that the outer array's bracket is still recognized after it.
-            var isComment = _buffer[_start] == '/' && rules != ReadingRules.First;
+            var isComment = _buffer[_start] == '/';
             var length = BufferNextValue(isComment);
             value = _buffer.AsMemory(_start, length);
             Consume(length);

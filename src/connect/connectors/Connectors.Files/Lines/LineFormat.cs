@@ -14,7 +14,7 @@ internal sealed class LineFormat(Encoding? charset, bool isTolerant) : FileForma
 
     public override RecordReader Open(OpenedFile file, FileNotes notes, CancellationToken cancellation)
     {
-        var encoding = Charsets.ResolveAndReportEncoding(file, charset, notes, out var notices, cancellation);
+        var encoding = FileCharset.ResolveAndReport(file, charset, notes, out var notices, cancellation);
         return new Reader(
             file.Name, Charsets.OpenText(file, encoding), new BadRecords(file, notes, isTolerant, notices));
     }

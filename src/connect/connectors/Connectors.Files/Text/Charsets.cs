@@ -46,21 +46,6 @@ internal static class Charsets
         return encoding;
     }
 
-    /// <summary>
-    /// Finds the character set of a JSON or text file, and puts the notice about it into the status at once.
-    /// </summary>
-    public static Encoding ResolveAndReportEncoding(
-        OpenedFile file,
-        Encoding? given,
-        FileNotes notes,
-        out IReadOnlyList<string> notices,
-        CancellationToken cancellation)
-    {
-        var encoding = ResolveEncoding(file, given, SpoolConfig.Charset, out notices, cancellation);
-        notes.Report(file.Name, notices.SingleOrDefault());
-        return encoding;
-    }
-
     /// <summary>The text in UTF-8, without a byte order mark.</summary>
     public static Stream OpenText(OpenedFile file, Encoding encoding)
     {
@@ -79,7 +64,7 @@ internal static class Charsets
     /// </summary>
     private static Stream OpenBytes(OpenedFile file, Encoding encoding)
     {
-        var keepsEndMark = encoding is UnicodeEncoding or UTF32Encoding || file.Rules == ReadingRules.First;
+        var keepsEndMark = encoding is UnicodeEncoding or UTF32Encoding;
         Func<Stream> open = keepsEndMark ? file.OpenContent : file.OpenWithoutEndMark;
         return OpenWithoutByteOrderMark(open);
     }
