@@ -65,14 +65,27 @@ public class TimestampModeTests(DatabaseServers servers)
     [SkippableTheory]
     [InlineData("mariadb")]
     [InlineData("mysql")]
-    public async Task The_stored_offset_is_safe_for_a_worker_that_reads_it_as_server_local_time(string kind)
+    public async Task A_shifted_offset_of_release_0_5_is_continued_and_stored_without_its_shift(string kind)
     {
         var database = servers.Create(kind);
-        database.Run(CreateSalesTable, "INSERT INTO sales VALUES (1, '2024-07-01 12:00:00')");
+        database.Run(
+            CreateSalesTable, "INSERT INTO sales VALUES (1, '2024-07-01 12:00:00'), (2, '2024-07-01 12:00:01')");
         using var server = new MySqlSettings(database, "-05:00");
-        await using var source = await new TestSource(database.Url).StartAsync();
+        await using var source = new TestSource(database.Url);
+        source.Offsets[TestSource.KeyOf(new Dictionary<string, object?> { ["table"] = "sales" })] =
+            new Dictionary<string, object?>
+            {
+                ["incrementing"] = 1L,
+                ["timestamp"] = NoonMs - (5 * HourMs),
+                ["timestamp_nanos"] = 0L,
+                ["milena_shift_ms"] = 5 * HourMs,
+            };
+        await source.StartAsync();
 
-        Assert.Equal(NoonMs - (5 * HourMs), Assert.Single(await source.ReadAsync(1)).SourceOffset["timestamp"]);
+        var offset = Assert.Single(await source.ReadAsync(1)).SourceOffset;
+
+        Assert.Equal(NoonMs + 1000, offset["timestamp"]);
+        Assert.Equal(0L, offset["milena_shift_ms"]);
     }
 
     [SkippableTheory]

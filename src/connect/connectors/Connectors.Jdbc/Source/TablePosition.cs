@@ -19,6 +19,9 @@ internal sealed record TablePosition(WideTime? Time, long? Counter)
     public const string TableKey = "table";
     public const string QueryKey = "query";
 
+    /// <summary>The <see cref="NullTimeCounter"/> from which all rows without a time are read.</summary>
+    public const long BeforeFirstCounter = -1;
+
     private const string CounterKey = "incrementing";
     private const string TimeKey = "timestamp";
 
@@ -54,10 +57,9 @@ internal sealed record TablePosition(WideTime? Time, long? Counter)
     public long? Row { get; init; }
 
     /// <summary>
-    /// The amount that is subtracted from <see cref="Time"/> when the offset is stored, or null if unknown.
-    /// <see cref="ServerClock"/> explains why.
+    /// Whether <see cref="Time"/> is known to be the real instant of a MySQL TIMESTAMP, not the server's local time.
     /// </summary>
-    public TimeSpan? Shift { get; init; }
+    public bool IsInstant { get; init; }
 
     /// <summary>
     /// The incrementing value of the last row read at <see cref="Time"/>. Used only if <see cref="Counter"/> tracks the
@@ -84,7 +86,7 @@ internal sealed record TablePosition(WideTime? Time, long? Counter)
         }
 
         WideTime? time = null;
-        TimeSpan? shift = FindNumber(offset, ShiftKey) is { } shiftMs ? TimeSpan.FromMilliseconds(shiftMs) : null;
+        var shiftMs = FindNumber(offset, ShiftKey);
         if (FindNumber(offset, TimeKey) is { } milliseconds)
         {
             var moment = WideTime.OfMilliseconds(milliseconds);
@@ -93,14 +95,16 @@ internal sealed record TablePosition(WideTime? Time, long? Counter)
                 moment += new TimeSpan((nanos / NanosPerTick) - GetSubsecondTicks(moment));
             }
 
-            time = moment == StoredMinusInfinity ? WideTime.MinusInfinity : moment + (shift ?? TimeSpan.Zero);
+            time = moment == StoredMinusInfinity
+                ? WideTime.MinusInfinity
+                : TimestampOffsetMigration.RemoveShift(moment, shiftMs);
         }
 
         return new TablePosition(time, FindNumber(offset, CounterKey))
         {
             Incarnation = offset.GetValueOrDefault(IncarnationKey) as string,
             Row = FindNumber(offset, RowKey),
-            Shift = shift,
+            IsInstant = shiftMs is not null,
             TieBreaker = FindNumber(offset, TieBreakerKey),
             NullTimeCounter = FindNumber(offset, NullTimeCounterKey),
             Invalid = offset.GetValueOrDefault(InvalidTimeKey) is string invalid
@@ -135,12 +139,12 @@ internal sealed record TablePosition(WideTime? Time, long? Counter)
 
         if (Time is { } time)
         {
-            var stored = time == WideTime.MinusInfinity ? StoredMinusInfinity : time - (Shift ?? TimeSpan.Zero);
+            var stored = time == WideTime.MinusInfinity ? StoredMinusInfinity : time;
             offset[TimeKey] = stored.Milliseconds;
             offset[NanosKey] = GetSubsecondTicks(stored) * NanosPerTick;
-            if (Shift is { } shift)
+            if (IsInstant)
             {
-                offset[ShiftKey] = (long)shift.TotalMilliseconds;
+                offset[ShiftKey] = 0L;
             }
         }
 

@@ -16,22 +16,12 @@ internal sealed class TableReader(
     TablePosition start,
     ISourceTaskContext context) : IAsyncDisposable
 {
-    /// <summary>
-    /// The <see cref="TablePosition.Incarnation"/> after the table was found missing. Any table that appears later
-    /// differs from it.
-    /// </summary>
-    private const string MissingTableIncarnation = "gone";
-
-    private const long BeforeFirstCounter = -1;
-
-    /// <summary>The initial timestamp that stands for the database's current time.</summary>
-    private const long InitialTimeNow = -1;
-
     private readonly Dialect _dialect = database.Dialect;
     private readonly ValueNotices _notices = new(context, FormatName(table));
-    private readonly CounterWatch _counterWatch = new(context, FormatName(table));
     private readonly NullTimeWatch _nullTimeWatch = new(context, database.Dialect, FormatName(table));
-    private SettledCounter _settledCounter = new(settings.Delay);
+    private readonly InitialPosition _initial = new(database.Dialect, settings);
+    private readonly RecreatedTableCheck _recreation =
+        new(database.Dialect, settings, table, FormatName(table), context);
     private TablePosition _position = start;
     private Cursor? _cursor;
     private string? _modeStatus;
@@ -44,14 +34,10 @@ internal sealed class TableReader(
     /// The columns of the running query: the table's columns, followed by any computed timestamp columns.
     /// </summary>
     private List<Column> _selectedColumns = [];
-    private bool _isServerClockResolved;
     private int _counterOrdinal;
     private int _rowsInPage;
     private RowFingerprint _emptyFingerprint;
     private bool _isMissing;
-
-    /// <summary>Whether the position comes from the database's present state, which a restart cannot find.</summary>
-    private bool _mustStoreStart;
 
     /// <summary>
     /// Whether the running query is a catch-up query, which reads rows that the timestamp query would miss. See
@@ -94,10 +80,9 @@ internal sealed class TableReader(
                 return records;
             }
 
-            if (_mustStoreStart)
+            if (_initial.TakeOffset(_position) is { } initialOffset)
             {
-                _mustStoreStart = false;
-                records.Add(CreateStartOffset());
+                records.Add(SourceRecord.OfOffset(partition, initialOffset));
             }
 
             while (records.Count < settings.BatchRows)
@@ -178,32 +163,9 @@ internal sealed class TableReader(
         DueAt = Environment.TickCount64 + (long)pause.TotalMilliseconds;
     }
 
-    private void RewindNullTimes()
-    {
-        _position = _position with { NullTimeCounter = BeforeFirstCounter, Row = null };
-        _settledCounter = new SettledCounter(settings.Delay);
-        _counterWatch.ForgetCounter();
-    }
-
-    /// <summary>Returns the counter value behind which the running query reads; null for all rows.</summary>
-    private long? GetLastCounter()
-    {
-        if (!_cursor!.ReadsNullTimes)
-        {
-            return _position.Counter;
-        }
-
-        return _position.NullTimeCounter == BeforeFirstCounter ? null : _position.NullTimeCounter;
-    }
-
     private void OnTableMissing()
     {
-        _position = _position with { Incarnation = MissingTableIncarnation };
-        if (_position.NullTimeCounter is not null)
-        {
-            RewindNullTimes();
-        }
-
+        _position = _recreation.MarkMissing(_position);
         if (!_isMissing)
         {
             _isMissing = true;
@@ -241,7 +203,7 @@ internal sealed class TableReader(
 
         if (cursor.Times.Count > 0)
         {
-            await InitializeTimePositionAsync(connection, cursor, cancellation);
+            _position = await _initial.ResolveTimeAsync(connection, _position, cursor.Times[0], cancellation);
         }
 
         if (cursor.MissesNullTimes && settings.ExpectsNullTimes)
@@ -263,30 +225,11 @@ internal sealed class TableReader(
         }
 
         _catchUpEnd = null;
-        if (_cursor is { ReadsNullTimes: true, Counter: { } nullTimeCounter })
+        if (_cursor.Mode == ReadMode.Incrementing)
         {
-            await InitializeNullTimePositionAsync(connection, columns, nullTimeCounter, cancellation);
-            if (!await TryHandleRecreatedTableAsync(connection, columns, nullTimeCounter, cancellation))
+            if (!await TryPrepareCounterAsync(connection, columns, _cursor, cancellation))
             {
                 return null;
-            }
-
-            if (_settledCounter.IsDue)
-            {
-                var last = await FindRowAsync(connection, columns, nullTimeCounter, upTo: null, cancellation);
-                _settledCounter.NoteHighestValue(last?.Counter);
-            }
-        }
-        else if (_cursor.Mode == ReadMode.Incrementing)
-        {
-            if (!await TryHandleRecreatedTableAsync(connection, columns, cursor.Counter!, cancellation))
-            {
-                return null;
-            }
-
-            if (_isCatchUp)
-            {
-                _catchUpEnd = await FindRowAsync(connection, columns, cursor.Counter!, upTo: null, cancellation);
             }
         }
         else if (cursor.CatchUp is not { IsExact: true })
@@ -299,7 +242,7 @@ internal sealed class TableReader(
         _selectedColumns = [.. columns, .. cursor.Times.Where(time => time.Formula is not null)];
         _command = await TableQuery.CreateAsync(
             connection, _dialect, settings, FromClause, _selectedColumns, cursor, _isCatchUp, _position,
-            _settledCounter.Value, limit, cancellation);
+            _recreation.SettledCounter.Value, limit, cancellation);
         var schema = Schema.OfStruct(table?.Name, [.. _columns.Select(column => column.Field)]);
         if (!schema.Equals(_schema))
         {
@@ -313,40 +256,37 @@ internal sealed class TableReader(
         return _rows;
     }
 
-    private async Task InitializeTimePositionAsync(
-        DbConnection connection, Cursor cursor, CancellationToken cancellation)
+    /// <summary>Finds where a query by the counter alone begins, and how far it may read.</summary>
+    /// <returns>False if the table cannot be read yet.</returns>
+    private async Task<bool> TryPrepareCounterAsync(
+        DbConnection connection, IReadOnlyList<Column> columns, Cursor cursor, CancellationToken cancellation)
     {
-        if (!_isServerClockResolved && _dialect is MySqlDialect && IsMoment(cursor.Times[0]))
+        var rows = new RowLookup(connection, _dialect, FromClause, columns, _columns, cursor.Counter!);
+        if (cursor.ReadsNullTimes)
         {
-            _position = await ServerClock.ResolvePositionAsync(connection, _position, settings.Clock, cancellation);
-            _isServerClockResolved = true;
+            _position = await _initial.ResolveNullTimeCounterAsync(rows, _position, cancellation);
         }
 
-        if (_position.Time is null && settings.Config.Find(SourceConfig.InitialTimestamp) is not null)
+        var isBetweenPages = _dialect.ReadsInPages && _rowsInPage == settings.BatchRows;
+        var position = await _recreation.FindPositionAsync(
+            connection, rows, _position, cursor, _isCatchUp, isBetweenPages, cancellation);
+        if (position is null)
         {
-            _position = _position with { Time = await GetInitialTimeAsync(connection, cursor, cancellation) };
-            _mustStoreStart |= settings.Config.GetLong(SourceConfig.InitialTimestamp) == InitialTimeNow;
+            return false;
         }
-    }
 
-    /// <summary>With an initial timestamp, the existing rows without a time count as older than it.</summary>
-    private async Task InitializeNullTimePositionAsync(
-        DbConnection connection, IReadOnlyList<Column> columns, Column counter, CancellationToken cancellation)
-    {
-        if (_position.NullTimeCounter is null && settings.Config.Find(SourceConfig.InitialTimestamp) is not null)
+        _position = position;
+        if (cursor.ReadsNullTimes && _recreation.SettledCounter.IsDue)
         {
-            var last = await FindRowAsync(connection, columns, counter, upTo: null, cancellation);
-            _position = _position with { NullTimeCounter = last?.Counter ?? BeforeFirstCounter, Incarnation = null };
-            _mustStoreStart = true;
+            var last = await rows.FindRowAsync(upTo: null, cancellation);
+            _recreation.SettledCounter.NoteHighestValue(last?.Counter);
         }
-    }
+        else if (!cursor.ReadsNullTimes && _isCatchUp)
+        {
+            _catchUpEnd = await rows.FindRowAsync(upTo: null, cancellation);
+        }
 
-    /// <summary>A fixed initial time is left out, so that the user can still correct the setting.</summary>
-    private SourceRecord CreateStartOffset()
-    {
-        var fixedTime = WideTime.OfMilliseconds(settings.Config.GetLong(SourceConfig.InitialTimestamp));
-        var position = _position.Time == fixedTime ? _position with { Time = null } : _position;
-        return SourceRecord.OfOffset(partition, position.ToOffset());
+        return true;
     }
 
     private void WarnIfLogicalTypesMayBeLost()
@@ -360,96 +300,6 @@ internal sealed class TableReader(
                 "JSON without a schema has decimals as Base64, and dates and times as numbers. "
                 + $"{SourceConfig.Types}={SourceSettings.Plain} makes them readable, which changes the form of the records.");
         }
-    }
-
-    /// <summary>
-    /// Detects a recreated table, whose counter may have restarted. Reading continues if the table still has the row
-    /// that was read last, and otherwise starts from the beginning.
-    /// </summary>
-    /// <returns>False if the table was recreated and is still empty, so the check must be repeated later.</returns>
-    private async Task<bool> TryHandleRecreatedTableAsync(
-        DbConnection connection, IReadOnlyList<Column> columns, Column counter, CancellationToken cancellation)
-    {
-        // Refresh the fingerprint on each poll: rows are updated and deleted, and a new index can look like a new
-        // table. Read the row before the incarnation, so that a row of a newer table is never stored with the old
-        // incarnation.
-        var isBetweenPages = _dialect.ReadsInPages && _rowsInPage == settings.BatchRows;
-        var checksLastRow = table is not null && !isBetweenPages;
-        var current = checksLastRow ? await FindLastRowAsync(connection, columns, counter, cancellation) : null;
-        var incarnation = table is null ? "" : await _dialect.FindIncarnationAsync(connection, table, cancellation);
-        if (GetLastCounter() is not { } lastCounter
-            || _position.Incarnation is not { } previousIncarnation
-            || previousIncarnation == incarnation)
-        {
-            _position = _position with { Row = current?.Print ?? _position.Row };
-            var watchesCounter = !_isCatchUp || _cursor!.ReadsNullTimes;
-            if (checksLastRow && watchesCounter && GetLastCounter() is { } offset)
-            {
-                _counterWatch.CheckCounter(offset, current?.Counter);
-            }
-        }
-        else
-        {
-            if (await FindLastRowAsync(connection, columns, counter, cancellation)
-                is not var (foundCounter, fingerprint))
-            {
-                return false;
-            }
-
-            var isComparable = _position.Row is { } storedFingerprint
-                && RowFingerprint.HaveSameColumns(storedFingerprint, fingerprint);
-            var lastRowText = string.Create(CultureInfo.InvariantCulture, $"{counter.Name} = {lastCounter}");
-            var isLastRowMissing = isComparable ? fingerprint != _position.Row : foundCounter != lastCounter;
-            if (isLastRowMissing && _cursor!.ReadsNullTimes)
-            {
-                context.ReportStatus($"table {Name}", $"{Name} was made again, so all rows without a time are read.");
-                RewindNullTimes();
-            }
-            else if (isLastRowMissing)
-            {
-                context.ReportStatus(
-                    $"table {Name}",
-                    $"{Name} was made again without the row last read ({lastRowText}), so it is read from its beginning.");
-                _position = TablePosition.Start;
-                _counterWatch.ForgetCounter();
-            }
-            else if (!isComparable)
-            {
-                context.ReportStatus(
-                    $"table {Name}",
-                    $"{Name} was altered or made again, and is read on behind {lastRowText}. Reset its offset to read all rows.");
-                _position = _position with { Row = fingerprint };
-            }
-        }
-
-        _position = _position with { Incarnation = incarnation };
-        return true;
-    }
-
-    /// <summary>Finds the row that was read last, or the nearest one before it.</summary>
-    /// <returns>Null where the table is empty, or no row was read yet.</returns>
-    private async Task<(long Counter, long Print)?> FindLastRowAsync(
-        DbConnection connection, IReadOnlyList<Column> columns, Column counter, CancellationToken cancellation) =>
-        GetLastCounter() is { } last ? await FindRowAsync(connection, columns, counter, last, cancellation) : null;
-
-    private async Task<(long Counter, long Print)?> FindRowAsync(
-        DbConnection connection,
-        IReadOnlyList<Column> columns,
-        Column counter,
-        long? upTo,
-        CancellationToken cancellation)
-    {
-        await using var command = TableQuery.CreateLookup(connection, _dialect, FromClause, columns, counter, upTo);
-        await using var rows = await command.ExecuteReaderAsync(cancellation);
-        if (!await rows.ReadAsync(cancellation))
-        {
-            return null;
-        }
-
-        var fingerprint = _emptyFingerprint;
-        _columns.ForEach(column => fingerprint.Add(column.Read(rows)));
-        return (Convert.ToInt64(rows.GetValue(columns.ToList().IndexOf(counter)), CultureInfo.InvariantCulture),
-            fingerprint.Value);
     }
 
     private void ReadRow(DbDataReader row, List<SourceRecord> records)
@@ -586,7 +436,7 @@ internal sealed class TableReader(
             {
                 if (_dialect.ReadTime(row, ordinal) is { } time)
                 {
-                    return new RowTime(ConvertToUtc(time, column));
+                    return new RowTime(TimeColumns.ToUtc(_dialect, column, time, settings.Clock));
                 }
 
                 return new RowTime(null, _dialect.ReadInvalidTime(row, ordinal));
@@ -594,33 +444,5 @@ internal sealed class TableReader(
         }
 
         return default;
-    }
-
-    private bool IsMoment(Column column) => _dialect.Classify(TypeName.Parse(column.Type)).Kind == ColumnKind.Moment;
-
-    private WideTime ConvertToUtc(WideTime time, Column column) => IsMoment(column) ? time : settings.Clock.ToUtc(time);
-
-    private async Task<WideTime> GetInitialTimeAsync(
-        DbConnection connection, Cursor cursor, CancellationToken cancellation)
-    {
-        var initial = settings.Config.GetLong(SourceConfig.InitialTimestamp);
-        if (initial != InitialTimeNow)
-        {
-            return WideTime.OfMilliseconds(initial);
-        }
-
-        var type = cursor.Times[0].Type;
-        var isEarly = !cursor.Times[0].IsTouched;
-        if (await _dialect.ReadNowAsync(connection, type, TimeSpan.Zero, settings.Clock.Zone, isEarly, cancellation)
-            is { } now)
-        {
-            return ConvertToUtc(now, cursor.Times[0]);
-        }
-
-        await using var command = connection.CreateCommand();
-        command.CommandText = $"SELECT {_dialect.Now(type, TimeSpan.Zero, settings.Clock.Zone, isEarly)}";
-        await using var reader = await command.ExecuteReaderAsync(cancellation);
-        await reader.ReadAsync(cancellation);
-        return ConvertToUtc(_dialect.ReadTime(reader, 0) ?? DateTime.UtcNow, cursor.Times[0]);
     }
 }
