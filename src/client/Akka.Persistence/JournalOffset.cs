@@ -24,7 +24,7 @@ public sealed class JournalOffset : Offset
 
     internal ImmutableArray<long> Next { get; }
 
-    /// <summary>Null in an offset of release 0.4.0.</summary>
+    /// <summary>Null only until a query begins at this offset. Every offset that a query emits has it.</summary>
     internal LogVersion? Log { get; }
 
     /// <summary>
@@ -106,6 +106,26 @@ public sealed class JournalOffset : Offset
 
         var parts = string.Join(',', EmittedParts.Select(entry => $"{entry.Key}:{entry.Value}"));
         return $"{position}{PartsSeparator}{parts}";
+    }
+
+    /// <summary>The offset after the last record that was emitted, whole or in part.</summary>
+    internal long GetEmittedEndOffset(int partition) => Next[partition] + (EmittedParts.ContainsKey(partition) ? 1 : 0);
+
+    /// <summary>Moves the offset back to where the present log begins to differ from the known one.</summary>
+    /// <returns>Null if nothing differs below the offset.</returns>
+    internal JournalOffset? FindSharedOffset(LogHistory history, LogVersion known)
+    {
+        var divergences = Next.Select((_, partition) => history.FindDivergence(partition, known)).ToList();
+        var lostPartitions = Enumerable.Range(0, Next.Length)
+            .Where(partition => divergences[partition] < GetEmittedEndOffset(partition))
+            .ToList();
+        if (lostPartitions.Count == 0)
+        {
+            return null;
+        }
+
+        var sharedOffsets = Next.Select((next, partition) => Math.Min(next, divergences[partition] ?? next));
+        return new JournalOffset([.. sharedOffsets], history.Version, EmittedParts.RemoveRange(lostPartitions));
     }
 
     private static ImmutableSortedDictionary<int, int> ParseEmittedParts(string text, int partitionCount)

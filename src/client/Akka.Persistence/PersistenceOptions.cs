@@ -44,8 +44,9 @@ public sealed class PersistenceOptions
     }
 
     /// <summary>
-    /// Whether an actor without a snapshot recovers after a restore or forced cutover, although release 0.4.0 has
-    /// deleted events of it. Set it if no lost snapshot had replaced such events (<c>trust-old-deletions</c>).
+    /// Whether an actor without a snapshot recovers after a restore or forced cutover, although its deletion mark
+    /// does not say whether a snapshot had replaced the deleted events. Set it if no lost snapshot had
+    /// (<c>trust-old-deletions</c>).
     /// </summary>
     public bool TrustOldDeletions { get; set; }
 

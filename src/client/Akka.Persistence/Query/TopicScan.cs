@@ -1,5 +1,7 @@
+using System.Collections.Immutable;
 using System.Runtime.CompilerServices;
 using Akka.Persistence.Query;
+using Milena.Akka.Persistence.Migrations;
 using Milena.Akka.Persistence.Storage;
 using Milena.Client;
 using Milena.Model;
@@ -33,21 +35,23 @@ internal static class TopicScan
             [.. Enumerable.Range(0, count).Select(index => new TopicPartition(topics.Events, index))];
         var consumer = topics.Client.CreateConsumer<string, byte[]>(group: null, ScanOptions);
         await using var disposal = ((IAsyncDisposable)consumer).ConfigureAwait(false);
-        var nextOffsets =
-            await ResolveStartOffsetsAsync(consumer, partitions, offset, cancellation).ConfigureAwait(false);
-        var position = new ScanPosition(
-            topics.Keys, topics.Events, nextOffsets, offset as JournalOffset, store.Options.Warnings);
-        await position.CheckLogAsync(cancellation).ConfigureAwait(false);
+        var start = await ResolveStartAsync(consumer, partitions, offset, cancellation).ConfigureAwait(false);
+        var history = await ReadHistoryAsync().ConfigureAwait(false);
+        var log = offset is JournalOffset
+            ? start.Log ?? JournalOffsetMigration.AssumeLog(start, topics.Events, history, store.Options.Warnings)
+            : history.Version;
+        var position = new ScanPosition(topics.Events, start, log);
+        position.CheckLog(history);
         var endOffsets = await consumer.EndOffsetsAsync(partitions, cancellation).ConfigureAwait(false);
-        if (partitions.Any(partition => position.GetEmittedEndOffset(partition.Partition) > endOffsets[partition]))
+        if (partitions.Any(partition => start.GetEmittedEndOffset(partition.Partition) > endOffsets[partition]))
         {
             throw new ArgumentException(
                 $"The offset {offset} is beyond the end of the topic '{topics.Events}'.", nameof(offset));
         }
 
-        var unread = partitions.Where(partition => isLive || nextOffsets[partition.Partition] < endOffsets[partition])
+        var unread = partitions.Where(partition => isLive || start.Next[partition.Partition] < endOffsets[partition])
             .ToHashSet();
-        consumer.Assign(unread.ToDictionary(partition => partition, partition => nextOffsets[partition.Partition]));
+        consumer.Assign(unread.ToDictionary(partition => partition, partition => start.Next[partition.Partition]));
         while (unread.Count > 0)
         {
             foreach (var record in await consumer.PollAsync(cancellation).ConfigureAwait(false))
@@ -59,7 +63,7 @@ internal static class TopicScan
 
                 if (position.MayFollowFork(record))
                 {
-                    await position.CheckLogAsync(cancellation).ConfigureAwait(false);
+                    position.CheckLog(await ReadHistoryAsync().ConfigureAwait(false));
                 }
 
                 var stored = new StoredEvent(record);
@@ -80,18 +84,23 @@ internal static class TopicScan
                 unread.ExceptWith(finished);
             }
         }
+
+        Task<LogHistory> ReadHistoryAsync() => topics.Keys.ReadHistoryAsync(topics.Events, cancellation);
     }
 
-    private static async Task<long[]> ResolveStartOffsetsAsync(
+    private static async Task<JournalOffset> ResolveStartAsync(
         Consumer<string, byte[]> consumer, TopicPartition[] partitions, Offset? offset, CancellationToken cancellation)
     {
         switch (offset)
         {
             case null or NoOffset or Sequence { Value: 0 }:
                 var starts = await consumer.BeginningOffsetsAsync(partitions, cancellation).ConfigureAwait(false);
-                return [.. partitions.Select(partition => starts[partition])];
-            case JournalOffset { Next: var next } when next.Length == partitions.Length:
-                return [.. next];
+                return new JournalOffset(
+                    [.. partitions.Select(partition => starts[partition])],
+                    log: null,
+                    ImmutableSortedDictionary<int, int>.Empty);
+            case JournalOffset stored when stored.Next.Length == partitions.Length:
+                return stored;
             case JournalOffset:
                 throw new ArgumentException(
                     $"The offset {offset} does not fit the topic '{partitions[0].Topic}', which has {partitions.Length} partitions.",

@@ -1,4 +1,5 @@
 using System.Globalization;
+using Milena.Akka.Persistence.Migrations;
 using Milena.Client;
 using Milena.Model;
 
@@ -7,24 +8,34 @@ namespace Milena.Akka.Persistence.Storage;
 /// <summary>Up to which event an actor has called <c>DeleteMessages</c>.</summary>
 /// <param name="DiscardedTo">
 /// Up to here, the actor has deleted events without keeping a snapshot of them. The later ones are replayed again if
-/// their snapshot is lost. Null in a mark of release 0.4.0.
+/// their snapshot is lost.
 /// </param>
 /// <param name="Version">The key version of the stored mark.</param>
-internal sealed record DeletionMark(long SequenceNr, long? DiscardedTo, long Version)
+internal sealed record DeletionMark(long SequenceNr, long DiscardedTo, long Version)
 {
-    /// <summary>Whether the mark was written before the last fork of the state topic.</summary>
-    public bool PrecedesFork { get; init; }
+    /// <param name="stored">The latest record of the mark's key, if there is one.</param>
+    /// <param name="snapshots">The actor's snapshots.</param>
+    public static DeletionMark From(KeyPage<string, string> stored, Snapshots.Entry[] snapshots)
+    {
+        if (stored.Records is not [var record])
+        {
+            return new DeletionMark(0, DiscardedTo: 0, KeyVersion.None);
+        }
+
+        var sequenceNr = ReadSequenceNr(stored);
+        var discardedTo = record.Headers.GetNumber(Headers.DiscardedTo)
+            ?? DeletionMarkMigration.InferDiscardedTo(sequenceNr, snapshots);
+        return new DeletionMark(sequenceNr, discardedTo, stored.Version);
+    }
+
+    public static long ReadSequenceNr(KeyPage<string, string> stored) =>
+        stored.Records is [{ Value: { } text }] ? long.Parse(text, CultureInfo.InvariantCulture) : 0;
 
     public bool IsCoveredBy(IEnumerable<Snapshots.Entry> snapshots) =>
         snapshots.Any(snapshot => snapshot.SequenceNr >= SequenceNr);
 
     /// <summary>Whether the snapshot that replaced the deleted events is missing.</summary>
-    public bool LacksSnapshot(Snapshots.Entry[] snapshots)
-    {
-        // A mark of release 0.4.0 does not say whether there was one. An older snapshot shows that the actor uses them.
-        var needsSnapshot = DiscardedTo is null ? snapshots.Length > 0 : DiscardedTo < SequenceNr;
-        return needsSnapshot && !IsCoveredBy(snapshots);
-    }
+    public bool LacksSnapshot(Snapshots.Entry[] snapshots) => DiscardedTo < SequenceNr && !IsCoveredBy(snapshots);
 }
 
 /// <summary>
@@ -36,24 +47,12 @@ internal sealed class Deletions(Topics topics)
     public const string KeyPrefix = "deleted/";
 
     public async Task<long> ReadAsync(string persistenceId, CancellationToken cancellation) =>
-        (await ReadMarkAsync(persistenceId, cancellation).ConfigureAwait(false)).SequenceNr;
+        DeletionMark.ReadSequenceNr(await ReadStoredAsync(persistenceId, cancellation).ConfigureAwait(false));
 
-    public async Task<DeletionMark> ReadMarkAsync(string persistenceId, CancellationToken cancellation)
-    {
-        var page = await topics.Keys.ReadLatestAsync<string, string>(
-            topics.State, GetMarkKey(persistenceId), cancellation: cancellation)
-            .ConfigureAwait(false);
-        if (page.Records is not [var last])
-        {
-            return new DeletionMark(0, DiscardedTo: 0, KeyVersion.None);
-        }
-
-        var sequenceNr = long.Parse(last.Value ?? "0", CultureInfo.InvariantCulture);
-        return new DeletionMark(sequenceNr, last.Headers.GetNumber(Headers.DiscardedTo), page.Version)
-        {
-            PrecedesFork = topics.StateLog.Forks.All.Any(fork => last.Offset < fork.GetStartOffset(last.Partition)),
-        };
-    }
+    /// <returns>The argument of <see cref="DeletionMark.From"/>.</returns>
+    public Task<KeyPage<string, string>> ReadStoredAsync(string persistenceId, CancellationToken cancellation) =>
+        topics.Keys.ReadLatestAsync<string, string>(
+            topics.State, GetMarkKey(persistenceId), cancellation: cancellation);
 
     /// <summary>Moves the mark forward, never back.</summary>
     public async Task AdvanceAsync(
@@ -61,7 +60,8 @@ internal sealed class Deletions(Topics topics)
     {
         while (true)
         {
-            var mark = await ReadMarkAsync(persistenceId, cancellation).ConfigureAwait(false);
+            var stored = await ReadStoredAsync(persistenceId, cancellation).ConfigureAwait(false);
+            var mark = DeletionMark.From(stored, snapshots);
             if (mark.SequenceNr >= sequenceNr)
             {
                 return;
@@ -85,7 +85,8 @@ internal sealed class Deletions(Topics topics)
     public async Task<bool> TryDiscardUncoveredAsync(
         string persistenceId, Snapshots.Entry[] remaining, CancellationToken cancellation)
     {
-        var mark = await ReadMarkAsync(persistenceId, cancellation).ConfigureAwait(false);
+        var stored = await ReadStoredAsync(persistenceId, cancellation).ConfigureAwait(false);
+        var mark = DeletionMark.From(stored, remaining);
         if (!mark.LacksSnapshot(remaining))
         {
             return true;
@@ -100,7 +101,7 @@ internal sealed class Deletions(Topics topics)
     public Task<bool> TryRevealUncoveredAsync(
         string persistenceId, DeletionMark mark, Snapshots.Entry[] remaining, CancellationToken cancellation)
     {
-        var revealed = mark with { SequenceNr = mark.DiscardedTo ?? 0 };
+        var revealed = mark with { SequenceNr = mark.DiscardedTo };
         if (revealed == mark || mark.IsCoveredBy(remaining))
         {
             return Task.FromResult(true);
@@ -114,7 +115,7 @@ internal sealed class Deletions(Topics topics)
     private async Task<bool> TryWriteAsync(string persistenceId, DeletionMark mark, CancellationToken cancellation)
     {
         var text = mark.SequenceNr.ToString(CultureInfo.InvariantCulture);
-        KeyRecord<string>[] records = [new(text, [Headers.Of(Headers.DiscardedTo, mark.DiscardedTo ?? 0)])];
+        KeyRecord<string>[] records = [new(text, [Headers.Of(Headers.DiscardedTo, mark.DiscardedTo)])];
         try
         {
             await topics.Keys.AppendRecordsAsync(

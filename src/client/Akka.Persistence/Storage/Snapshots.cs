@@ -1,5 +1,6 @@
 using System.Text.Json;
 using Akka.Persistence;
+using Milena.Akka.Persistence.Migrations;
 using Milena.Client;
 using Milena.Model;
 
@@ -23,7 +24,7 @@ internal sealed class Snapshots(Topics topics, Payloads payloads, Deletions dele
 
     private readonly KeyQueue _queue = new();
     private readonly SnapshotCheck _check = new(topics);
-    private readonly OldDeletionCheck _oldDeletions = new(topics, options);
+    private readonly DeletionMarkMigration _markMigration = new(topics, options);
 
     private KeyClient Keys => topics.Keys;
 
@@ -98,8 +99,9 @@ internal sealed class Snapshots(Topics topics, Payloads payloads, Deletions dele
         while (true)
         {
             // Read the deletion mark first: a later mark may rely on a snapshot that this load does not see.
-            var mark = await deletions.ReadMarkAsync(persistenceId, cancellation).ConfigureAwait(false);
+            var storedMark = await deletions.ReadStoredAsync(persistenceId, cancellation).ConfigureAwait(false);
             var (entries, listVersion) = await ReadListAsync(persistenceId, cancellation).ConfigureAwait(false);
+            var mark = DeletionMark.From(storedMark, entries);
             var lost = await FindLostAsync(persistenceId, entries, incomplete, cancellation).ConfigureAwait(false);
             var isMarkUncovered = topics.HasForked && mark.LacksSnapshot(entries);
             if (lost is not null || isMarkUncovered)
@@ -111,7 +113,7 @@ internal sealed class Snapshots(Topics topics, Payloads payloads, Deletions dele
             if (entries.Length == 0)
             {
                 var hasDeletedSnapshots = listVersion != KeyVersion.None;
-                await _oldDeletions.CheckMarkAsync(persistenceId, mark, hasDeletedSnapshots, cancellation)
+                await _markMigration.CheckInferenceAsync(persistenceId, storedMark, hasDeletedSnapshots, cancellation)
                     .ConfigureAwait(false);
             }
 
@@ -288,6 +290,6 @@ internal sealed class Snapshots(Topics topics, Payloads payloads, Deletions dele
 
     /// <summary>One snapshot in the list. It is stored as JSON, so its property names must not change.</summary>
     /// <param name="Ticks">Its timestamp, as <see cref="DateTime.Ticks"/> in UTC.</param>
-    /// <param name="EventLog">The log id of its events; null if it has none here, or is from release 0.4.0.</param>
+    /// <param name="EventLog">The log id of its events; null if no event is known to be stored here.</param>
     public sealed record Entry(long SequenceNr, long Ticks, Guid Id, int Parts, Guid? EventLog = null);
 }

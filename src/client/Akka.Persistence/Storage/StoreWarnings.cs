@@ -45,22 +45,11 @@ internal sealed class StoreWarnings(ILoggingAdapter log)
         persistenceId,
         topic);
 
-    public void ReportOldDeletion(string persistenceId, long sequenceNr, string replayCommand) => WarnAtMost(
-        MaxReportedActors,
-        "'{0}' recovers without its events up to {1}, which release 0.4.0 deleted before a restore or forced cutover. "
-            + "If a lost snapshot had replaced them, run `{2}`, and restart the actor.",
-        persistenceId,
-        sequenceNr,
-        replayCommand);
+    public void WarnAboutActor(string format, params object[] arguments) =>
+        WarnAtMost(MaxReportedActors, format, arguments);
 
-    public void ReportOffsetWithoutLog(string topic, JournalOffset start, JournalOffset shared) => ReportRisk(
-        MaxReportedActors,
-        "The offset {0} names no log, and lies beyond a restore or forced cutover of the topic '{1}'. If it was "
-            + "stored before that, its query skips events: build the projection again, or continue at '{2}'. "
-            + "Store the whole text of each new offset.",
-        start,
-        topic,
-        shared);
+    public void ReportRiskOfQuery(string format, params object[] arguments) =>
+        ReportRisk(MaxReportedActors, format, arguments);
 
     public void ReportDeletionAcrossSections(string persistenceId) => ReportRisk(
         MaxReportedActors,
