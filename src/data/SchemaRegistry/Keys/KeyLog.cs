@@ -1,4 +1,5 @@
 using Milena.Client;
+using Milena.SchemaRegistry.Migrations;
 
 namespace Milena.SchemaRegistry.Keys;
 
@@ -26,9 +27,9 @@ internal sealed class KeyLog(RegistryLog schemas, RegistryOptions options) : IAs
     };
 
     private readonly Lock _lock = new();
+    private readonly DataKeyMarkMigration _markMigration = new(schemas);
     private RegistryLog? _log;
     private bool _isDisposed;
-    private Task _marking = Task.CompletedTask;
 
     private string Topic => $"{options.Topic}_keys";
 
@@ -37,11 +38,7 @@ internal sealed class KeyLog(RegistryLog schemas, RegistryOptions options) : IAs
     {
         var log = await GetOrOpenLogAsync(cancellation);
         var state = await log.ReadAsync(cancellation, neverFromMemory: true);
-        if (NeedsMark(state))
-        {
-            QueueMark();
-        }
-
+        _markMigration.QueueMarkIfMissing(state.Keys);
         return state.Keys;
     }
 
@@ -80,9 +77,10 @@ internal sealed class KeyLog(RegistryLog schemas, RegistryOptions options) : IAs
     {
         var log = await GetOrOpenLogAsync(cancellation);
         var result = await log.WriteAsync(state => decide(state.Keys), cancellation, needsWrittenState);
-        if (NeedsMark(log.State))
+        if (DataKeyMark.IsMissing(log.State.Keys, schemas.State))
         {
-            await schemas.WriteAsync(state => new WriteDecision<bool>(true, DecideMark(state)), cancellation);
+            await schemas.WriteAsync(
+                state => new WriteDecision<bool>(true, DataKeyMark.DecideWrite(state)), cancellation);
         }
 
         return result;
@@ -96,29 +94,6 @@ internal sealed class KeyLog(RegistryLog schemas, RegistryOptions options) : IAs
         }
 
         return _log?.DisposeAsync() ?? ValueTask.CompletedTask;
-    }
-
-    /// <summary>Notes in the topic of the schemas that there are data keys.</summary>
-    private static IReadOnlyList<KeyValuePair<RecordKey, byte[]?>> DecideMark(RegistryState state)
-    {
-        var marked = state with { HasDataKeys = true };
-        return state.HasDataKeys ? [] : [new(RecordKey.UsedIds, marked.SerializeValue(RecordKey.UsedIds))];
-    }
-
-    private bool NeedsMark(RegistryState keyState) => !keyState.Keys.Deks.IsEmpty && !schemas.State.HasDataKeys;
-
-    /// <summary>
-    /// Marks the keys of earlier releases. A read must not depend on a write, so the next read repeats a failed one.
-    /// </summary>
-    private void QueueMark()
-    {
-        lock (_lock)
-        {
-            if (_marking.IsCompleted)
-            {
-                _marking = schemas.QueueWrite(DecideMark);
-            }
-        }
     }
 
     private async Task<RegistryLog> GetOrOpenLogAsync(CancellationToken cancellation)

@@ -75,6 +75,27 @@ public sealed class LostRecordTests(MilenaFixture milena) : IClassFixture<Milena
     }
 
     [Fact]
+    public async Task Keys_without_a_mark_in_the_topic_of_the_schemas_are_marked_when_they_are_read()
+    {
+        await using var original = await StartAsync(milena.Broker, "marked");
+        await AddKeyAsync(original);
+        var keys = await original.Local.Keys.ReadAsync(Wait.Token());
+
+        // Release 0.4.0 has written only the topic of the keys.
+        await Admin.CreateTopicAsync(
+            "unmarked_keys", partitions: 1, configs: new Dictionary<string, string> { ["cleanup.policy"] = "compact" });
+        var (key, value) = KeyState.RecordOf(Assert.Single(keys.GetDeks("k")));
+        await milena.Broker.Client.SendAsync("unmarked_keys", key.ToBytes(), value);
+        await using var upgraded = await StartAsync(milena.Broker, "unmarked");
+
+        Assert.Single((await upgraded.Local.Keys.ReadAsync(Wait.Token())).GetDeks("k"));
+
+        // Changes are decided in the order of their queue.
+        await upgraded.Local.Log.WriteAsync(_ => new WriteDecision<bool>(true, []), Wait.Token());
+        Assert.True((await upgraded.Local.Log.ReadAsync(Wait.Token())).HasDataKeys);
+    }
+
+    [Fact]
     public async Task A_key_is_not_deleted_permanently_while_writers_may_have_it()
     {
         const string Key = $"{Keks}/k/deks/a-value";
