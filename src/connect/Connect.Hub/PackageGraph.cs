@@ -209,8 +209,8 @@ internal sealed class PackageGraph(
             return true;
         }
 
-        // Ignore the range's upper bound, because the API is backward compatible. Three releases shared the version
-        // number 0.1.0, and plug-ins built for them may require exactly that version.
+        // Ignore the range's upper bound, so that a plug-in outlives an upgrade of the program. Its assemblies are
+        // checked against the API after the download.
         var atLeast = new VersionRange(dependency.VersionRange.MinVersion, dependency.VersionRange.IsMinInclusive);
         // The fourth number of a version only tells builds of the same API apart.
         var build = atLeast.MinVersion?.Revision ?? 0;

@@ -115,7 +115,10 @@ public sealed partial class PluginCatalog
 
         var suggestion = Spelling.Suggest(name, candidates.SelectMany(plugin => plugin.Names));
         var classNames = candidates.Select(plugin => plugin.ClassName).Distinct().Order(StringComparer.Ordinal);
-        return new ConfigException($"{noClass}{suggestion} Available are: {string.Join(", ", classNames)}");
+        var unusable = string.Concat(Folders
+            .Where(folder => folder.Problem is not null)
+            .Select(folder => $" The plug-in in {Path.GetFileName(folder.Path)} cannot be loaded: {folder.Problem}."));
+        return new ConfigException($"{noClass}{suggestion}{unusable} Available are: {string.Join(", ", classNames)}");
     }
 
     /// <summary>Scans the folders again after a miss, so that a plug-in that was just installed is found.</summary>

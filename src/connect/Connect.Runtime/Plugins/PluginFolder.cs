@@ -78,40 +78,23 @@ public sealed record PluginFolder(string Path, IReadOnlyList<Plugin> Plugins, st
         return string.Join('|', files.Select(file => $"{file.Name}:{file.Length}:{file.LastWriteTimeUtc.Ticks}"));
     }
 
-    /// <summary>
-    /// The assemblies that are written against <c>Milena.Connect.Api</c>, with the version that each needs.
-    /// </summary>
-    private static List<(string Path, Version ApiVersion)> FindPluginAssemblies(string path)
-    {
-        List<(string Path, Version ApiVersion)> assemblies = [];
-        foreach (var file in Directory.EnumerateFiles(path, AssemblyPattern).Order(StringComparer.Ordinal))
-        {
-            if (ReadApiVersion(file) is { } apiVersion)
-            {
-                assemblies.Add((file, apiVersion));
-            }
-        }
+    /// <summary>The assemblies that are written against <c>Milena.Connect.Api</c>.</summary>
+    private static List<PluginAssembly> FindPluginAssemblies(string path) =>
+    [
+        .. Directory.EnumerateFiles(path, AssemblyPattern)
+            .Order(StringComparer.Ordinal)
+            .Select(InspectAssembly)
+            .OfType<PluginAssembly>(),
+    ];
 
-        return assemblies;
-    }
-
-    private static string? FindApiProblem(List<(string Path, Version ApiVersion)> files)
+    private static string? FindApiProblem(List<PluginAssembly> files)
     {
         if (files.Count == 0)
         {
             return $"no assembly in it is written against {ApiName}";
         }
 
-        foreach (var (path, apiVersion) in files)
-        {
-            if (apiVersion > HostVersion)
-            {
-                return $"{System.IO.Path.GetFileName(path)} needs {ApiName} {apiVersion.ToString(3)}, "
-                    + $"and this program has {HostVersion.ToString(3)}: update it, or install an older version";
-            }
-        }
-
-        return null;
+        return files.Find(file => file.Problem is not null)?.Problem;
     }
 
     private static bool HasDepsFile(string assembly) =>
@@ -134,10 +117,8 @@ public sealed record PluginFolder(string Path, IReadOnlyList<Plugin> Plugins, st
     }
 
     /// <summary>Reads an assembly's references without loading it.</summary>
-    /// <returns>
-    /// The version of <c>Milena.Connect.Api</c> that it was built with; null where it does not use it.
-    /// </returns>
-    private static Version? ReadApiVersion(string file)
+    /// <returns>Null if it does not use <c>Milena.Connect.Api</c>.</returns>
+    private static PluginAssembly? InspectAssembly(string file)
     {
         try
         {
@@ -149,9 +130,9 @@ public sealed record PluginFolder(string Path, IReadOnlyList<Plugin> Plugins, st
             }
 
             var metadata = assembly.GetMetadataReader();
-            return metadata.AssemblyReferences.Select(metadata.GetAssemblyReference)
-                .Where(reference => metadata.StringComparer.Equals(reference.Name, ApiName))
-                .Select(reference => reference.Version).FirstOrDefault();
+            var api = metadata.AssemblyReferences.FirstOrDefault(
+                handle => metadata.StringComparer.Equals(metadata.GetAssemblyReference(handle).Name, ApiName));
+            return api.IsNil ? null : new PluginAssembly(file, FindMismatch(file, metadata, api));
         }
         catch (BadImageFormatException)
         {
@@ -159,4 +140,26 @@ public sealed record PluginFolder(string Path, IReadOnlyList<Plugin> Plugins, st
             return null;
         }
     }
+
+    private static string? FindMismatch(string file, MetadataReader metadata, AssemblyReferenceHandle api)
+    {
+        var name = System.IO.Path.GetFileName(file);
+        var version = metadata.GetAssemblyReference(api).Version;
+        if (version > HostVersion)
+        {
+            return $"{name} needs {ApiName} {version.ToString(3)}, "
+                + $"and this program has {HostVersion.ToString(3)}: update it, or install an older version";
+        }
+
+        if (version < HostVersion && ApiReferences.FindMissing(metadata, api) is { } missing)
+        {
+            return $"{name} uses {missing} of {ApiName} {version.ToString(3)}, which {HostVersion.ToString(3)} lacks: "
+                + "install a newer version of the plug-in, or build it again";
+        }
+
+        return null;
+    }
+
+    /// <param name="Problem">Why it does not fit this program's API; null if it does.</param>
+    private sealed record PluginAssembly(string Path, string? Problem);
 }

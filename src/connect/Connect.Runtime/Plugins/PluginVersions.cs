@@ -13,12 +13,6 @@ internal sealed partial class PluginVersions
 {
     private const string Latest = "latest";
 
-    /// <summary>Built-in plug-ins had this version up to release 0.3.0.</summary>
-    private const string FirstBuiltInVersion = "0.1.0";
-
-    /// <summary>The versions of built-in plug-ins in earlier releases. Stored configurations may name them.</summary>
-    private static readonly string[] ReleasedBuiltInVersions = [FirstBuiltInVersion, "0.4.0", "0.5.0"];
-
     private readonly List<VersionRange> _ranges = [];
 
     private PluginVersions()
@@ -55,22 +49,29 @@ internal sealed partial class PluginVersions
         return versions;
     }
 
-    public bool Allow(Plugin plugin) =>
-        Allow(plugin.Version) || (plugin.IsBuiltIn && ReleasedBuiltInVersions.Any(Allow));
+    /// <summary>
+    /// For a built-in plug-in only lower bounds count, because an upgrade of the program replaces the pinned version.
+    /// </summary>
+    public bool Allow(Plugin plugin)
+    {
+        var ranges = _ranges.Select(
+            range => plugin.IsBuiltIn ? new VersionRange(range.MinVersion, range.IsMinInclusive) : range);
+        return _ranges.Count == 0 || ranges.Any(range => range.Satisfies(ParseForComparison(plugin.Version)));
+    }
 
     /// <summary>
-    /// The version used to choose among copies of a plug-in; the highest wins. Built-in plug-ins always rank as their
-    /// first version, so that upgrading the program does not displace an installed plug-in.
+    /// Orders the copies of a plug-in; the highest wins. An installed copy precedes the built-in one, so that upgrading
+    /// the program does not displace it.
     /// </summary>
-    public static NuGetVersion RankOf(Plugin plugin) =>
-        ParseForComparison(plugin.IsBuiltIn ? FirstBuiltInVersion : plugin.Version);
+    public static (bool IsPreferred, NuGetVersion Version) RankOf(Plugin plugin)
+    {
+        var version = ParseForComparison(plugin.Version);
+        return (IsPreferred: !plugin.IsBuiltIn && !PluginVersionMigration.YieldsToBuiltIn(version), version);
+    }
 
     /// <summary>Parses a version for comparisons. An invalid version sorts before all others.</summary>
     public static NuGetVersion ParseForComparison(string version) =>
         NuGetVersion.TryParse(version, out var parsed) ? parsed : new NuGetVersion(0, 0, 0, releaseLabel: "0");
-
-    private bool Allow(string version) =>
-        _ranges.Count == 0 || _ranges.Exists(range => range.Satisfies(ParseForComparison(version)));
 
     private static IEnumerable<string> SplitRanges(string text)
     {
