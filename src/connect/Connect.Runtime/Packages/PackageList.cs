@@ -13,11 +13,11 @@ internal sealed record PackageList(long Offset, long Previous, IReadOnlyList<Sha
 {
     public static PackageList None { get; } = new(-1, -1, []);
 
-    /// <summary>The topic to which the list was written. Null if that is the original topic of its log.</summary>
-    public Guid? TopicId { get; init; }
+    /// <summary>The topic to which the list was written.</summary>
+    public Guid TopicId { get; init; }
 
-    /// <summary>The log id for which the list was signed. Null in lists of releases up to 0.4.0.</summary>
-    public Guid? LogId { get; init; }
+    /// <summary>The log id for which the list was signed.</summary>
+    public Guid LogId { get; init; }
 
     /// <summary>Reads <see cref="LogId"/> without parsing the JSON, whose signature is not checked yet.</summary>
     public static Guid? FindLogId(ReadOnlySpan<byte> json)

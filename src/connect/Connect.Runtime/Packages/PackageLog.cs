@@ -75,7 +75,7 @@ internal sealed class PackageLog : IAsyncDisposable
     /// Whether the list has come from another cluster. Its reports are those of that cluster's nodes, and the topic may
     /// be read-only here.
     /// </summary>
-    private bool IsListCopied => IsCopy(_list);
+    private bool IsListCopied => (_list?.TopicId ?? _history.LogId) != _history.TopicId;
 
     public static Task CreateTopicAsync(MilenaClient client, CancellationToken cancellation) =>
         HubTopics.PrepareAsync(client.Admin, HubOptions.ListTopic, Configs, cancellation);
@@ -192,13 +192,11 @@ internal sealed class PackageLog : IAsyncDisposable
         CryptographicOperations.FixedTimeEquals(
             ComputeSignature(logId, key, value[SignatureLength..]), value[..SignatureLength]);
 
-    private bool IsCopy(PackageList? list) => (list?.TopicId ?? _history.LogId) != _history.TopicId;
-
     private void ApplyList(byte[] value, long offset)
     {
-        var json = value[SignatureLength..];
-        Guid?[] logIds = [PackageList.FindLogId(json), _history.TopicId, _history.LogId];
-        if (Array.Find(logIds, id => id is not null && IsSignedFor(id.Value, ListKey, value)) is not { } logId)
+        var json = PackageListMigration.AddIds(
+            value[SignatureLength..], _history, id => IsSignedFor(id, ListKey, value));
+        if (PackageList.FindLogId(json) is not { } logId || !IsSignedFor(logId, ListKey, value))
         {
             _foreignList = json;
             return;
@@ -209,9 +207,8 @@ internal sealed class PackageLog : IAsyncDisposable
             return;
         }
 
-        list = list with { TopicId = list.TopicId ?? logId };
         var mayBeCopy = _acceptsCopies && logId == _history.LogId;
-        if (IsCopy(list) && !mayBeCopy)
+        if (list.TopicId != _history.TopicId && !mayBeCopy)
         {
             _foreignList = json;
             return;
