@@ -50,6 +50,11 @@ public sealed class ConnectModule(params string[] connectors) : NodeModule
         var folders = SettingValues.Paths(given.Own.GetValueOrDefault(PluginPathKey, ""));
         var workerSettings = given.Section(WorkerSection)
             .ToDictionary(setting => setting.Key, string? (setting) => setting.Value);
+        if (workerSettings.Count > 0)
+        {
+            CheckWorkerSettings(workerSettings);
+        }
+
         if (folders.Count == 0)
         {
             var firstDataDirectory = SettingValues.Paths(given.DataDirectory)[0];
@@ -90,6 +95,18 @@ public sealed class ConnectModule(params string[] connectors) : NodeModule
         if (node.OwnBroker is null || hasOwnNames)
         {
             node.Add(new ServiceTopicMonitor(node, service.Name, () => settings.StateTopics));
+        }
+    }
+
+    private static void CheckWorkerSettings(Dictionary<string, string?> settings)
+    {
+        try
+        {
+            _ = ConnectOptions.Of(settings);
+        }
+        catch (Api.ConfigException e)
+        {
+            throw new StartupException($"A setting in the section '{WorkerSection.Name}' is wrong. {e.Message}");
         }
     }
 }

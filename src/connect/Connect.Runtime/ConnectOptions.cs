@@ -1,6 +1,7 @@
 using System.Collections.ObjectModel;
 using System.Globalization;
 using Microsoft.Extensions.Logging;
+using Milena.Connect.Api;
 using Milena.Http;
 using Milena.Security;
 
@@ -22,6 +23,7 @@ public sealed record ConnectOptions
     /// <summary>
     /// Creates the options from Kafka's worker settings, as in <c>connect-distributed.properties</c>.
     /// </summary>
+    /// <exception cref="ConfigException">A timeout or interval is not a number.</exception>
     public static ConnectOptions Of(IReadOnlyDictionary<string, string?> settings)
     {
         var options = new ConnectOptions();
@@ -51,14 +53,20 @@ public sealed record ConnectOptions
             settings.Keys.Any(parent => key.StartsWith($"{parent}.", StringComparison.Ordinal));
     }
 
-    /// <summary>Clamps instead of rejecting, because earlier releases accepted any value.</summary>
-    /// <returns>Null if the setting is missing or not an integer.</returns>
+    /// <summary>Clamps instead of rejecting, because the files of Kafka's worker may have a wider range.</summary>
+    /// <returns>Null if the setting is missing or empty.</returns>
     private static TimeSpan? FindInterval(
         IReadOnlyDictionary<string, string?> settings, string name, TimeSpan min, TimeSpan max)
     {
-        if (!long.TryParse(settings.GetValueOrDefault(name), CultureInfo.InvariantCulture, out var ms))
+        var text = settings.GetValueOrDefault(name);
+        if (string.IsNullOrWhiteSpace(text))
         {
             return null;
+        }
+
+        if (!long.TryParse(text, CultureInfo.InvariantCulture, out var ms))
+        {
+            throw new ConfigException(name, text, "Write a whole number of milliseconds");
         }
 
         return TimeSpan.FromMilliseconds(Math.Clamp(ms, min.TotalMilliseconds, max.TotalMilliseconds));

@@ -139,7 +139,7 @@ public sealed class WorkerSettingsTests
     [Theory]
     [InlineData("30000", "5000", 30_000, 5000)]
     [InlineData("1", "5000", 6000, 2000)]
-    [InlineData("soon", "", 10_000, 3000)]
+    [InlineData("", "", 10_000, 3000)]
     public void The_session_timeout_and_heartbeat_interval_take_effect_within_their_ranges(
         string session, string heartbeat, int sessionMs, int heartbeatMs)
     {
@@ -152,6 +152,15 @@ public sealed class WorkerSettingsTests
         Assert.Equal(sessionMs, options.SessionTimeout.TotalMilliseconds);
         Assert.Equal(heartbeatMs, options.HeartbeatInterval.TotalMilliseconds);
         Assert.Null(ConnectOptions.CheckKey("connect.", "connect.session.timeout.ms"));
+    }
+
+    [Fact]
+    public void A_session_timeout_that_is_no_number_is_refused()
+    {
+        var error = Assert.Throws<Api.ConfigException>(
+            () => ConnectOptions.Of(new Dictionary<string, string?> { ["session.timeout.ms"] = "soon" }));
+
+        Assert.Contains("session.timeout.ms", error.Message, StringComparison.Ordinal);
     }
 
     [Fact]
