@@ -30,12 +30,6 @@ internal sealed record SinkPartitionLog(SinkPartition Partition, SinkLog? Known,
 
     public SinkPartitionLog AdvanceTo(LogHistory topic, DateTimeOffset now)
     {
-        // An older broker reports no forks. Keep the known forks in that case, or the sink would skip records.
-        if (topic.Forks.All.IsEmpty && topic.TopicId == Topic?.TopicId)
-        {
-            topic = topic with { Forks = Topic.Forks };
-        }
-
         // A log of which the sink got no record leaves no trace, so a restore of its predecessor still continues.
         var before = Current is not null && topic.Continues(Current.LogId) ? Current : Known;
         return WithLog(topic, (before ?? new SinkLog(topic.LogId)).AdvanceTo(topic, now));
