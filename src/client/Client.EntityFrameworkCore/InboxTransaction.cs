@@ -95,8 +95,8 @@ internal static class InboxTransaction
             return false;
         }
 
-        // The position is known and the content is not. Either its row was written alone, as by release 0.4.0, or
-        // together with the row for another content.
+        // The position is known and the content is not. Either its row was written alone, for a deserialized record,
+        // and matches any content. Or it was written together with the row for another content.
         var hasOtherContent = await table
             .Where(row => row.HandledAtMs == position.HandledAtMs && row.Group == position.Group)
             .Where(row => row.Topic == position.Topic && row.Partition == position.Partition)

@@ -44,8 +44,8 @@ internal sealed class KeyPlacement(MetadataImage image, TopicPartition partition
         }
 
         var advice = _partitioning == KeyPartitioning.Crc32
-            ? $"The topic has {KeyPartitioner.Setting}=crc32. Use librdkafka's default partitioner, or a Milena client "
-                + "later than 0.4.0."
+            ? $"The topic has {KeyPartitioner.Setting}=crc32. Use librdkafka's default partitioner, or a current "
+                + "Milena client."
             : "Use the partitioner of Kafka's Java client; with librdkafka, set partitioner=murmur2_random, or create "
                 + $"the topic with {KeyPartitioner.Setting}=crc32.";
         return $"This key belongs in partition {expected} of the {kind}, not in {partition.Partition}. {advice}";

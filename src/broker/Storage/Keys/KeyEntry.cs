@@ -39,9 +39,7 @@ public readonly record struct KeyEntry
     internal const int Size = 32;
     internal const int NoPosition = -1;
 
-    /// <summary>
-    /// Replaces the offset delta of a tombstone that retires its key. Release 0.4.0 takes it for an outdated hint.
-    /// </summary>
+    /// <summary>Replaces the offset delta of a tombstone that retires its key.</summary>
     private const int RetiredDelta = -1;
 
     // The batch's size, or its bitwise complement (negative) while the record may belong to an aborted transaction.

@@ -212,7 +212,7 @@ internal sealed class SinkHistories(
             return inherited;
         }
 
-        // A sink that has progress but no log comes from Kafka or an earlier release. A shift would repeat its records.
+        // A sink that has progress but no log ran on another worker, such as Kafka's. A shift would repeat its records.
         var group = SinkGroup.Of(setup.Connector, setup.AllSettings);
         var committed = await admin.ListGroupOffsetsAsync(group, cancellation);
         foreach (var (partition, _) in committed.Where(entry => entry.Value.Offset > 0))

@@ -10,7 +10,7 @@ namespace Milena.Connect.Runtime;
 /// Finds the keys of a connector that nothing reads: neither the worker, nor the connector, its converters, transforms
 /// or clients.
 /// </summary>
-/// <remarks>Unknown keys are only warnings, because Kafka's worker and earlier Milena releases accept them.</remarks>
+/// <remarks>Unknown keys are only warnings, because Kafka's worker accepts them.</remarks>
 public static class ConnectorKeys
 {
     /// <summary>The subject of the note in a connector's status.</summary>

@@ -10,8 +10,7 @@ namespace Milena.Connectors.Changes;
 /// </summary>
 /// <remarks>
 /// Tables are stored as short hashes, because an offset is written every second and a database may have thousands.
-/// Offsets written by Debezium or by earlier releases list no tables. In that case, all tables in the first listing
-/// count as read.
+/// Offsets written by Debezium or by users list no tables. In that case, all tables in the first listing count as read.
 /// </remarks>
 internal sealed class SnapshotProgress
 {

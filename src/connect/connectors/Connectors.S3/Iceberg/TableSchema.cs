@@ -41,10 +41,7 @@ internal sealed class TableSchema(JsonArray fields, int lastId)
 
     public JsonObject ToJson(int id) => new() { ["type"] = "struct", ["schema-id"] = id, ["fields"] = Fields };
 
-    /// <summary>
-    /// Tells readers which column a name means in a file without field ids. Tables may have such files from earlier
-    /// releases.
-    /// </summary>
+    /// <summary>Iceberg's standard property by which readers find the columns of a file without field ids.</summary>
     public string ToNameMapping() => CreateNameMapping(_root).ToJsonString();
 
     public Schema ToSchema() => ToConnectSchema(_root);

@@ -23,7 +23,7 @@ internal sealed record ReadPosition(long Object, long Next, long Written, bool I
 
     /// <summary>
     /// The real offsets that were read. Null after an object without <see cref="ObjectOffsets"/>, and in the offsets
-    /// of users and of release 0.4.0. <see cref="Next"/> decides then.
+    /// of users. <see cref="Next"/> decides then.
     /// </summary>
     public ReadRanges? Ranges { get; init; }
 

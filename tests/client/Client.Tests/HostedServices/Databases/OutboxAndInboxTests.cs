@@ -294,15 +294,15 @@ public abstract partial class OutboxAndInboxTests(NodeFixture node) : DatabaseTe
     }
 
     [SkippableFact]
-    public async Task A_row_of_release_0_4_is_still_written_and_suffices()
+    public async Task A_deserialized_record_gets_the_single_row_of_release_0_4_which_matches_any_content()
     {
-        var oldId = new Guid(SHA256.HashData(Encoding.UTF8.GetBytes($"{Name}\0{Name} 0 1 0")).AsSpan(0, 16));
-        var record = new ConsumedRecord<byte[], byte[]>(Name, 0, 1, DateTimeOffset.UnixEpoch, [1], [2], []);
+        var releasedId = new Guid(SHA256.HashData(Encoding.UTF8.GetBytes($"{Name}\0{Name} 0 1 0")).AsSpan(0, 16));
         await using var database = Open();
-        Assert.True(await database.HandleOnceAsync(record, Name, () => Task.CompletedTask));
-        Assert.Equal(1, await database.Set<InboxRecord>().Where(row => row.Id != oldId).ExecuteDeleteAsync());
+        Assert.True(await database.HandleOnceAsync(Record(1), Name, () => Task.CompletedTask));
+        Assert.Equal(releasedId, (await database.Set<InboxRecord>().SingleAsync()).Id);
 
-        Assert.False(await database.HandleOnceAsync(record, Name, () => Task.CompletedTask));
+        var bytes = new ConsumedRecord<byte[], byte[]>(Name, 0, 1, DateTimeOffset.UnixEpoch, [1], [2], []);
+        Assert.False(await database.HandleOnceAsync(bytes, Name, () => Task.CompletedTask));
     }
 
     [SkippableFact]
