@@ -70,16 +70,14 @@ public sealed record ConnectOptions
 
     /// <summary>Creates the options of a standalone worker, as in <c>connect-standalone.properties</c>.</summary>
     /// <param name="settings">The worker settings. They may refer to secrets through <c>config.providers</c>.</param>
-    /// <param name="warn">
-    /// Receives a warning for each setting that has no effect, and for each secrets file that is not in Unicode.
-    /// </param>
+    /// <param name="warn">Receives a warning for each setting that has no effect.</param>
     /// <exception cref="Api.ConfigException">
     /// A setting is missing, or does not work without a group of workers.
     /// </exception>
     public static ConnectOptions OfStandalone(IReadOnlyDictionary<string, string?> settings, Action<string> warn)
     {
         WorkerKeys.Standalone.Check(settings.Keys).ToList().ForEach(warn);
-        settings = new ConfigProviders(settings, warn).Resolve(settings);
+        settings = new ConfigProviders(settings).Resolve(settings);
         if (ExactlyOnce.IsEnabled(settings))
         {
             throw new Api.ConfigException(

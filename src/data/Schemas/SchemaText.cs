@@ -1,4 +1,4 @@
-using Milena.TextFiles;
+using Milena.Platform.Text;
 
 namespace Milena.Schemas;
 
@@ -18,20 +18,18 @@ public static class SchemaText
     /// </summary>
     public const int MaxDepth = 500;
 
-    /// <summary>
-    /// Reads a file that an editor saved as UTF-8, UTF-16 or UTF-32, with a byte-order mark or without.
-    /// </summary>
-    /// <exception cref="InvalidSchemaException">The bytes are not valid in the detected encoding.</exception>
+    /// <summary>Reads a file in UTF-8, or in the encoding that its byte order mark names.</summary>
+    /// <exception cref="InvalidSchemaException">The bytes are not valid in that encoding.</exception>
     public static string Decode(ReadOnlySpan<byte> file)
     {
-        var text = TextFile.DecodeUnicode(file, null, out var invalidLine);
-        if (invalidLine is not null)
+        try
         {
-            throw new InvalidSchemaException(
-                $"Line {invalidLine} is not valid {Encodings.FindWide(file)?.WebName ?? "utf-8"}.");
+            return TextFile.Decode(file);
         }
-
-        return text;
+        catch (EncodingException e)
+        {
+            throw new InvalidSchemaException(e.Message, e);
+        }
     }
 
     internal static string CheckLengthAndTrimBom(string text)

@@ -1,6 +1,6 @@
 using System.Text.RegularExpressions;
 using Milena.Platform;
-using Milena.TextFiles;
+using Milena.Platform.Text;
 
 namespace Milena.Wire;
 
@@ -20,17 +20,14 @@ public sealed partial class SecretProviders
 
     /// <summary>The providers by name. Each takes a path and a key, and returns the secret or null.</summary>
     private readonly Dictionary<string, Func<string, string, string?>> _byName = [];
-    private readonly Action<string> _warn;
 
     /// <summary>Sets up the providers that the settings name. Nothing is read yet.</summary>
     /// <param name="setting">The value of a setting by Kafka's name; null where it is not set.</param>
-    /// <param name="warn">Receives a sentence about each file that is not in Unicode.</param>
     /// <exception cref="FormatException">
     /// A provider's class is missing or unknown, or its parameter is malformed.
     /// </exception>
-    public SecretProviders(Func<string, string?> setting, Action<string> warn)
+    public SecretProviders(Func<string, string?> setting)
     {
-        _warn = warn;
         foreach (var name in SplitList(setting(Setting)))
         {
             var prefix = $"{Setting}.{name}";
@@ -131,10 +128,7 @@ public sealed partial class SecretProviders
         };
     }
 
-    private string ReadText(string path, Comments? comments) =>
-        TextFile.DecodeSecrets(File.ReadAllBytes(path), comments, notice => _warn($"{path}: {notice}"));
-
-    private string? ReadFile(string folder, string name)
+    private static string? ReadFile(string folder, string name)
     {
         if (name.IndexOfAny(['/', '\\']) >= 0)
         {
@@ -142,12 +136,12 @@ public sealed partial class SecretProviders
         }
 
         var path = Path.Combine(folder, name);
-        return File.Exists(path) ? ReadText(path, comments: null) : null;
+        return File.Exists(path) ? TextFile.Read(path) : null;
     }
 
     private string? ReadProperty(string path, string key)
     {
-        var text = ReadText(path, Comments.Properties);
+        var text = TextFile.Read(path);
         if (!KeepsBackslashes)
         {
             return JavaProperties.Parse(text).LastOrDefault(pair => pair.Key == key).Value;

@@ -1,4 +1,4 @@
-using Milena.TextFiles;
+using Milena.Platform.Text;
 
 namespace Milena.Wire;
 
@@ -47,8 +47,7 @@ public sealed record SecurityOptions
     public static SecurityOptions Read(string file)
     {
         var settings = new Dictionary<string, string>();
-        foreach (var (key, value) in JavaProperties.Parse(
-            TextFile.DecodeUnicode(File.ReadAllBytes(file), comments: null, out _)))
+        foreach (var (key, value) in JavaProperties.Parse(TextFile.Read(file)))
         {
             settings[key] = value;
         }

@@ -1,6 +1,6 @@
 using Microsoft.Win32.SafeHandles;
+using Milena.Platform.Text;
 using Milena.Settings;
-using Milena.TextFiles;
 using Milena.Wire;
 
 namespace Milena.Cli;
@@ -14,11 +14,9 @@ internal static class UserFiles
             Environment.SpecialFolder.LocalApplicationData, Environment.SpecialFolderOption.DoNotVerify),
         "milena");
 
-    /// <summary>Reads a text file. If the file is not Unicode, its code page is guessed.</summary>
-    /// <param name="tell">Receives a notice if the code page had to be guessed.</param>
+    /// <summary>Reads a script, a schema or JSON.</summary>
     /// <exception cref="CommandException">The file cannot be read.</exception>
-    public static string ReadText(string file, Comments comments, Action<string> tell) =>
-        Read(file, bytes => TextFile.Decode(bytes, comments, PrefixWithFileName(file, tell)));
+    public static string ReadText(string file) => Read(file, bytes => TextFile.WithLineFeeds(TextFile.Decode(bytes)));
 
     /// <summary>
     /// Reads a <c>.properties</c> file that may contain passwords. If a key is repeated, its last value wins.
@@ -28,7 +26,7 @@ internal static class UserFiles
     public static Dictionary<string, string> ReadSettings(string file, Action<string> tell, KnownKeys? known = null)
     {
         var warn = PrefixWithFileName(file, tell);
-        var settings = Read(file, bytes => ParseProperties(TextFile.DecodeSecrets(bytes, Comments.Properties, warn)));
+        var settings = Read(file, bytes => ParseProperties(TextFile.Decode(bytes)));
         if (known is not null)
         {
             foreach (var warning in known.Check(settings.Keys))
@@ -54,8 +52,7 @@ internal static class UserFiles
             return parse(File.ReadAllBytes(file));
         }
         catch (Exception e)
-            when (e is IOException or UnauthorizedAccessException or ArgumentException or FormatException
-                or EncodingException)
+            when (e is IOException or UnauthorizedAccessException or ArgumentException or FormatException)
         {
             throw new CommandException($"The file {file} cannot be read: {e.Message}");
         }

@@ -204,15 +204,12 @@ public sealed class AvroSchemaTextTests
         ];
         foreach (var encoding in encodings)
         {
-            foreach (var mark in new[] { encoding.GetPreamble(), [] })
-            {
-                var schema = Parse(SchemaText.Decode([.. mark, .. encoding.GetBytes(text)]));
-                Assert.Equal("""{"type":"enum","name":"E","doc":"für ☃","symbols":[]}""", schema.CanonicalText);
-            }
+            var schema = Parse(SchemaText.Decode([.. encoding.Preamble, .. encoding.GetBytes(text)]));
+            Assert.Equal("""{"type":"enum","name":"E","doc":"für ☃","symbols":[]}""", schema.CanonicalText);
         }
 
         Assert.Contains(
-            "utf-8",
+            "Line 1 is not in UTF-8",
             Assert.Throws<InvalidSchemaException>(() => SchemaText.Decode([(byte)'"', 0xFF, (byte)'"'])).Message);
     }
 

@@ -1,5 +1,5 @@
+using Milena.Platform.Text;
 using Milena.Security.Authentication;
-using Milena.TextFiles;
 using Milena.Wire;
 
 namespace Milena.Host;
@@ -69,11 +69,10 @@ internal sealed class BrokerPasswords(NodePassword initial, string? file, string
 
         try
         {
-            var text = TextFile.DecodeUnicode(File.ReadAllBytes(file), comments: null, out _);
+            var text = TextFile.Read(file);
             return NodePassword.Parse(JavaProperties.Parse(text).LastOrDefault(entry => entry.Key == setting).Value);
         }
-        catch (Exception e)
-            when (e is IOException or UnauthorizedAccessException or FormatException or EncodingException)
+        catch (Exception e) when (e is IOException or UnauthorizedAccessException or FormatException)
         {
             // The file is being replaced, or is needed only at the start. The login stays, and milena doctor shows
             // that this node has not taken the step.

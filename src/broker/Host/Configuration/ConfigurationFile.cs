@@ -1,10 +1,9 @@
-using System.Text;
 using System.Text.RegularExpressions;
 using Akka.Configuration;
 using Milena.Host.Configuration.Hocon;
 using Milena.Platform;
+using Milena.Platform.Text;
 using Milena.Settings;
-using Milena.TextFiles;
 using Milena.Wire;
 
 namespace Milena.Host.Configuration;
@@ -27,9 +26,6 @@ internal sealed partial record ConfigurationFile(
 
     public static ConfigurationFile None { get; } = new([], Config.Empty, []);
 
-    /// <summary>A warning about the file's encoding; null for none.</summary>
-    public string? Notice { get; private init; }
-
     /// <summary>The file as it was read; null if there is no file.</summary>
     internal string? Text { get; private init; }
 
@@ -39,60 +35,28 @@ internal sealed partial record ConfigurationFile(
     public static ConfigurationFile Read(
         string path, string? knownText, SettingNames names, Func<string, string?> findVariable)
     {
-        string? notice = null;
-        var text = knownText ?? ReadText(path, out notice);
+        var text = knownText ?? ReadText(path);
         var hasBlocks = HoconBlock()
             .Matches(text)
             .Any(block => names.Blocks.Append(AkkaBlock).Contains(block.Groups[1].Value));
         if (path.EndsWith(KafkaExtension, StringComparison.OrdinalIgnoreCase) && !hasBlocks)
         {
-            return ReadProperties(path, text, names) with { Notice = notice, Text = text };
+            return ReadProperties(path, text, names) with { Text = text };
         }
 
-        return ReadHocon(path, text, names, findVariable) with { Notice = notice, Text = text };
+        return ReadHocon(path, text, names, findVariable) with { Text = text };
     }
 
-    /// <summary>
-    /// Reads the file as Unicode if it is valid UTF-8 or has a byte order mark, and otherwise as Latin-1, like Kafka.
-    /// </summary>
-    /// <remarks>No other code page is tried, because a wrong guess would corrupt the passwords in the file.</remarks>
-    private static string ReadText(string path, out string? notice)
+    private static string ReadText(string path)
     {
         try
         {
-            var bytes = File.ReadAllBytes(path);
-            var text = DecodeText(path, bytes, out notice);
-            if (text.Contains('\0', StringComparison.Ordinal))
-            {
-                throw new StartupException($"The configuration file {path} is not text: save it as UTF-8.");
-            }
-
-            return text;
+            return TextFile.Read(path);
         }
-        catch (Exception e) when (e is IOException or UnauthorizedAccessException)
+        catch (Exception e) when (e is IOException or UnauthorizedAccessException or EncodingException)
         {
             throw new StartupException($"The configuration file {path} cannot be read: {e.Message}");
         }
-    }
-
-    private static string DecodeText(string path, byte[] bytes, out string? notice)
-    {
-        var hasByteOrderMark = Encodings.FindMarked(bytes) is not null;
-        var text = TextFile.DecodeUnicode(bytes, hasByteOrderMark ? Comments.Properties : null, out var invalidLine);
-        if (invalidLine is null)
-        {
-            notice = null;
-            return text;
-        }
-
-        if (hasByteOrderMark)
-        {
-            notice = $"{path} has a byte order mark and invalid bytes (line {invalidLine}), which are read as U+FFFD. Save it as UTF-8.";
-            return text;
-        }
-
-        notice = $"{path} is not in UTF-8 (line {invalidLine}), and is read as ISO-8859-1, as Kafka does. If that is wrong, save it as UTF-8.";
-        return Encoding.Latin1.GetString(bytes);
     }
 
     private static ConfigurationFile ReadProperties(string path, string text, SettingNames names)

@@ -49,11 +49,6 @@ internal static partial class IdleSettings
             HaveNoEffect(logger, string.Join(", ", unsupported));
         }
 
-        foreach (var notice in configuration.EncodingNotices)
-        {
-            IsNoUnicode(logger, notice);
-        }
-
         foreach (var warning in configuration.Warnings)
         {
             IsUnknown(logger, warning);
@@ -106,9 +101,6 @@ internal static partial class IdleSettings
 
     [LoggerMessage(Level = LogLevel.Warning, Message = "A setting is ignored. {Sentence}")]
     private static partial void IsUnknown(ILogger log, string sentence);
-
-    [LoggerMessage(Level = LogLevel.Warning, Message = "The configuration file {Sentence}")]
-    private static partial void IsNoUnicode(ILogger log, string sentence);
 
     [LoggerMessage(Level = LogLevel.Warning, Message = "The setting {Sentence}")]
     private static partial void IsCorrected(ILogger log, string sentence);

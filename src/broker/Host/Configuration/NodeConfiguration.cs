@@ -224,9 +224,6 @@ public sealed record NodeConfiguration
     /// <summary>A warning for each setting whose configured value was replaced by a usable one.</summary>
     internal IReadOnlyList<string> Corrections { get; }
 
-    /// <summary>A warning for each file of settings or secrets that is not in Unicode.</summary>
-    internal IReadOnlyList<string> EncodingNotices { get; private init; } = [];
-
     /// <summary>The ports that are switched on, in the order of the modules.</summary>
     internal IEnumerable<(ServicePort Port, HostPort Address)> OpenPorts => Modules.SelectMany(module => module.Ports)
         .Where(port => Addresses.ContainsKey(port.Key)).Select(port => (port, Addresses[port.Key].Address));
@@ -248,11 +245,7 @@ public sealed record NodeConfiguration
         var provided = ProvidedSettings.Substitute(given.Kafka, given.Own, environment);
         try
         {
-            return new NodeConfiguration(commandLine, given)
-            {
-                Telemetry = TelemetryVariables.Of(environment),
-                EncodingNotices = [.. provided.Notices.Prepend(given.File.Notice).OfType<string>()],
-            };
+            return new NodeConfiguration(commandLine, given) { Telemetry = TelemetryVariables.Of(environment) };
         }
         catch (StartupException e) when (provided.Redact(e.Message) != e.Message)
         {

@@ -10,10 +10,6 @@ namespace Milena.Host.Configuration;
 internal sealed class ProvidedSettings
 {
     private readonly Redactor _redactor = new();
-    private readonly List<string> _notices = [];
-
-    /// <summary>A warning for each file of secrets that is not in Unicode.</summary>
-    public IEnumerable<string> Notices => _notices.Distinct();
 
     /// <summary>Replaces the references in Kafka's settings and in Milena's own.</summary>
     /// <exception cref="StartupException">
@@ -44,7 +40,7 @@ internal sealed class ProvidedSettings
         var currentKey = SecretProviders.Setting;
         try
         {
-            var providers = new SecretProviders(name => kafka.GetValueOrDefault(name), _notices.Add)
+            var providers = new SecretProviders(name => kafka.GetValueOrDefault(name))
             {
                 Variable = name => environment.FirstOrDefault(pair => pair.Key == name).Value,
             };

@@ -1,6 +1,6 @@
 using Milena.Host.Configuration;
+using Milena.Platform.Text;
 using Milena.Settings;
-using Milena.TextFiles;
 using Milena.Wire;
 
 namespace Milena.Host.Remote;
@@ -82,7 +82,7 @@ public sealed class RemoteSettings
     internal static RemoteSettings Read(GivenSettings given)
     {
         var file = given.Own.GetValueOrDefault(NodeKeys.ClientConfig);
-        var settings = string.IsNullOrEmpty(file) ? [] : ReadFile(file, given.Warnings);
+        var settings = string.IsNullOrEmpty(file) ? [] : ReadFile(file);
         foreach (var key in GetClientKeys(given))
         {
             settings[key[NodeKeys.Client.Prefix.Length..]] = given.Own[key];
@@ -160,22 +160,19 @@ public sealed class RemoteSettings
     private static IEnumerable<string> GetClientKeys(GivenSettings given) =>
         given.Own.Keys.Where(key => key.StartsWith(NodeKeys.Client.Prefix, StringComparison.Ordinal));
 
-    private static Dictionary<string, string> ReadFile(string path, List<string> warnings)
+    private static Dictionary<string, string> ReadFile(string path)
     {
         try
         {
             var settings = new Dictionary<string, string>();
-            var text = TextFile.DecodeSecrets(
-                File.ReadAllBytes(path), Comments.Properties, notice => warnings.Add($"{path}: {notice}"));
-            foreach (var (key, value) in JavaProperties.Parse(text))
+            foreach (var (key, value) in JavaProperties.Parse(TextFile.Read(path)))
             {
                 settings[key] = value.Trim();
             }
 
             return settings;
         }
-        catch (Exception e)
-            when (e is FormatException or IOException or UnauthorizedAccessException or EncodingException)
+        catch (Exception e) when (e is FormatException or IOException or UnauthorizedAccessException)
         {
             throw new StartupException($"The file {path} in --client-config cannot be read: {e.Message}");
         }

@@ -11,11 +11,10 @@ internal sealed class ConfigProviders
 {
     private readonly SecretProviders _providers;
 
-    /// <param name="warn">Receives a sentence about each file that is not in Unicode.</param>
     /// <exception cref="ConfigException">A provider's class is unknown.</exception>
-    public ConfigProviders(IReadOnlyDictionary<string, string?> workerSettings, Action<string> warn) =>
+    public ConfigProviders(IReadOnlyDictionary<string, string?> workerSettings) =>
         _providers = TranslateFormatErrors(
-            () => new SecretProviders(name => workerSettings.GetValueOrDefault(name), warn)
+            () => new SecretProviders(name => workerSettings.GetValueOrDefault(name))
             {
                 KeepsBackslashes = true,
                 ConfinesLinks = true,

@@ -38,7 +38,7 @@ public sealed class ConnectorPreview : IAsyncDisposable
     /// <param name="tell">Receives notes about what the connector does, such as defaults that it has chosen.</param>
     /// <exception cref="ConfigException">The JSON cannot be read, or names an unknown connector.</exception>
     public ConnectorPreview(string json, PluginCatalog plugins, Action<string> tell, ILoggerFactory logs)
-        : this(json, plugins, LocalWorkerSettings, new ConfigProviders(LocalWorkerSettings, tell).Resolve, tell, logs)
+        : this(json, plugins, LocalWorkerSettings, new ConfigProviders(LocalWorkerSettings).Resolve, tell, logs)
     {
     }
 

@@ -65,7 +65,7 @@ internal sealed partial class Worker : IAsyncDisposable
 
         // Throws for an invalid setting, so that the worker fails at its start.
         _ = ExactlyOnce.IsEnabled(options.Settings);
-        var providers = new ConfigProviders(options.Settings, sentence => SecretIsInvalid(_logger, sentence));
+        var providers = new ConfigProviders(options.Settings);
         Store = new ConnectStore(client, options, _logger);
         _publisher = new StatusPublisher(Store, address, time, _logger);
         _drops = new JobDrops(_publisher, Store, time);
@@ -321,7 +321,4 @@ internal sealed partial class Worker : IAsyncDisposable
     [LoggerMessage(
         Level = LogLevel.Warning, Message = "This worker cannot begin to run connectors, and tries again: {Reason}")]
     private static partial void NotStarted(ILogger log, Exception? unexpected, string reason);
-
-    [LoggerMessage(Level = LogLevel.Warning, Message = "A connector's secret may be wrong. {Sentence}")]
-    private static partial void SecretIsInvalid(ILogger log, string sentence);
 }

@@ -1,7 +1,7 @@
 using System.Net.Security;
 using System.Security.Cryptography;
 using System.Security.Cryptography.X509Certificates;
-using Milena.TextFiles;
+using Milena.Platform.Text;
 using MQTTnet;
 
 namespace Milena.Connectors.Mqtt;

@@ -5,7 +5,7 @@ using System.Security.Cryptography.X509Certificates;
 using Milena.Connect.Api;
 using Milena.Connect.Common;
 using Milena.Platform;
-using Milena.TextFiles;
+using Milena.Platform.Text;
 
 namespace Milena.Connectors.Syslog;
 

@@ -1,7 +1,7 @@
 using System.CommandLine;
 using Milena.Client;
 using Milena.Operations.Access;
-using Milena.TextFiles;
+using Milena.Platform.Text;
 
 namespace Milena.Cli.Access;
 
@@ -110,13 +110,6 @@ internal static class UserCommands
         return readLine();
     }
 
-    /// <summary>
-    /// Reads a password file. The encoding is never guessed, because a wrong guess would set a password that the user
-    /// cannot log in with.
-    /// </summary>
-    private static string? ReadFirstLine(string path) => UserFiles.Read(path, bytes =>
-    {
-        using var lines = new UnicodeLines(new MemoryStream(bytes));
-        return lines.ReadLine();
-    });
+    private static string? ReadFirstLine(string path) =>
+        UserFiles.Read(path, bytes => new StringReader(TextFile.Decode(bytes)).ReadLine());
 }

@@ -2,8 +2,8 @@ using System.CommandLine;
 using Milena.Client;
 using Milena.Model;
 using Milena.Operations.Records;
+using Milena.Platform.Text;
 using Milena.Schemas;
-using Milena.TextFiles;
 
 namespace Milena.Cli.Records;
 
@@ -119,6 +119,7 @@ internal static class KeyCommands
             HelpName = "FILE",
             Description = "one record for each line of this file",
         };
+        var charset = RecordLines.CreateCharsetOption();
         var delete = new Option<bool>("--delete")
         {
             Description = "one record without a value, which deletes the key from a compacted topic",
@@ -166,8 +167,9 @@ internal static class KeyCommands
                     }
                     else
                     {
-                        encoded = ReadAndEncodeLines(
-                            session, session.Get(file), encode, ProduceCommand.SkipsBlankLines(format));
+                        using var input =
+                            new RecordLines(session.Get(file), session.Get(charset), session.Terminal, session.Stopped);
+                        encoded = ReadAndEncodeLines(session, input, encode, ProduceCommand.SkipsBlankLines(format));
                     }
 
                     records = [.. encoded.Select(value => new KeyRecord<byte[]>(value, recordHeaders))];
@@ -189,7 +191,7 @@ internal static class KeyCommands
                 }
             }, "With another version, nothing is appended, the error names the actual version, and the exit code is 1.")
         {
-            key.Topic, key.Key, expect, values, file, delete, headers, id, withLog, key.Format, valueFormat,
+            key.Topic, key.Key, expect, values, file, charset, delete, headers, id, withLog, key.Format, valueFormat,
             key.Registry,
         };
     }
@@ -206,9 +208,8 @@ internal static class KeyCommands
     /// Buffers all lines for one atomic append, and fails as soon as they exceed the limits of an append.
     /// </summary>
     private static List<byte[]> ReadAndEncodeLines(
-        Session session, string? file, Func<string, byte[]> encode, bool skipsBlank)
+        Session session, RecordLines input, Func<string, byte[]> encode, bool skipsBlank)
     {
-        using var input = new RecordLines(file, session.Terminal, session.Stopped);
         var maxBytes = session.Settings.Producer.MaxRequestBytes;
         var values = new List<byte[]>();
         var line = 0;
@@ -232,10 +233,9 @@ internal static class KeyCommands
                 }
             }
         }
-        catch (EncodingException)
+        catch (EncodingException e)
         {
-            throw new CommandException(
-                $"Line {line + 1}: It is not in UTF-8. Write bytes as hex or base64, and name that with --value-format.");
+            throw new CommandException($"Line {e.Line}: {input.Explain(e)}");
         }
 
         if (values.Count <= 0)

@@ -3,8 +3,8 @@ using System.Text;
 using System.Text.Json;
 using Milena.Client;
 using Milena.Operations.Records;
+using Milena.Platform.Text;
 using Milena.Schemas;
-using Milena.TextFiles;
 
 namespace Milena.Cli.Records;
 
@@ -30,6 +30,7 @@ internal static class ProduceCommand
             HelpName = "FILE",
             Description = "one record for each line of this file",
         };
+        var charset = RecordLines.CreateCharsetOption();
         var key = new Option<string?>("--key") { HelpName = "TEXT", Description = "the key of all records" };
         var separator = new Option<string?>("--separator")
         {
@@ -90,7 +91,7 @@ internal static class ProduceCommand
             var isSingleRecord = session.Get(delete) || session.Has(value);
             using var input = isSingleRecord
                 ? null
-                : new RecordLines(session.Get(file), session.Terminal, session.Stopped);
+                : new RecordLines(session.Get(file), session.Get(charset), session.Terminal, session.Stopped);
             var sent = new SentRecords();
             var line = 0L;
             string? inputError = null;
@@ -145,6 +146,10 @@ internal static class ProduceCommand
                 // Nothing can cancel a read of the keyboard or a pipe, so Ctrl+C must not wait for the next line.
                 await Task.Run(SendRecordsAsync).WaitAsync(session.Stopped).ConfigureAwait(false);
             }
+            catch (EncodingException e)
+            {
+                inputError = input!.Explain(e);
+            }
             catch (FormatException e) when (!isSingleRecord && e.InnerException is JsonException json)
             {
                 inputError = $"The text is no JSON: {TextPlace.ReasonOf(json)}";
@@ -152,11 +157,6 @@ internal static class ProduceCommand
             catch (FormatException e)
             {
                 inputError = e.Message;
-            }
-            catch (EncodingException)
-            {
-                inputError = "It is not in UTF-8. Save a text as UTF-8. "
-                    + "Write other bytes as hex or base64, and name that with --value-format or --key-format.";
             }
 
             await sent.WaitForAllAsync().ConfigureAwait(false);
@@ -170,7 +170,10 @@ internal static class ProduceCommand
             }
 
             WriteResult(session, name, sent.WrittenCount);
-        }) { topic, value, file, key, separator, delete, headers, partition, keyFormat, valueFormat, registry };
+        })
+        {
+            topic, value, file, charset, key, separator, delete, headers, partition, keyFormat, valueFormat, registry,
+        };
     }
 
     public static Option<string[]> CreateHeaderOption() =>

@@ -7,8 +7,8 @@ using Milena.Operations.Access;
 using Milena.Operations.Resources;
 using Milena.Operations.Schemas;
 using Milena.Operations.Sql;
-using Milena.TextFiles;
-using TextPlace = Milena.TextFiles.TextPlace;
+using Milena.Platform.Text;
+using TextPlace = Milena.Platform.Text.TextPlace;
 
 namespace Milena.Cli.Resources;
 
@@ -478,20 +478,14 @@ internal sealed class ResourceFile
     {
         try
         {
-            var text = TextFile.DecodeUnicode(
-                File.ReadAllBytes(Path.Combine(_folder, ReadName(path))), null, out var invalidLine);
-            if (invalidLine is not null)
-            {
-                throw path.CreateError($"Line {invalidLine} of {path.Text} is not in UTF-8. Save it as UTF-8.");
-            }
-
-            return text;
+            return TextFile.Read(Path.Combine(_folder, ReadName(path)));
         }
         catch (Exception e) when (e is FileNotFoundException or DirectoryNotFoundException)
         {
             return null;
         }
-        catch (Exception e) when (e is IOException or UnauthorizedAccessException or ArgumentException)
+        catch (Exception e)
+            when (e is IOException or UnauthorizedAccessException or ArgumentException or EncodingException)
         {
             throw path.CreateError($"The file {path.Text} cannot be read: {e.Message}");
         }

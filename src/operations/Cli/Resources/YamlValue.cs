@@ -1,6 +1,6 @@
 using System.Globalization;
 using Milena.Platform;
-using Milena.TextFiles;
+using Milena.Platform.Text;
 using YamlDotNet.Core;
 using YamlDotNet.Core.Events;
 
@@ -130,12 +130,7 @@ internal sealed class YamlValue
 
     public static YamlValue Parse(byte[] file)
     {
-        var text = TextFile.DecodeUnicode(file, null, out var invalidLine);
-        if (invalidLine is { } line)
-        {
-            throw new FileMistake(line, "This line is not in UTF-8. Save the file as UTF-8.");
-        }
-
+        var text = TextFile.Decode(file);
         var parser = new Parser(new StringReader(text));
         var lines = text.Split('\n');
         try

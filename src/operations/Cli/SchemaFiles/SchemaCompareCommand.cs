@@ -1,5 +1,4 @@
 using Milena.Schemas;
-using Milena.TextFiles;
 
 namespace Milena.Cli.SchemaFiles;
 
@@ -47,7 +46,7 @@ public sealed class SchemaCompareCommand : ICommand
                     $"--reference takes NAME=FILE, such as com.acme.Address=address.avsc, not '{reference}'.");
             }
 
-            references.Add(new ReferencedSchema(name, ReadFile(file), [.. references]));
+            references.Add(new ReferencedSchema(name, UserFiles.ReadText(file), [.. references]));
         }
 
         var schema = ParseSchemaFile(path);
@@ -80,11 +79,9 @@ public sealed class SchemaCompareCommand : ICommand
 
         return problems.Count == 0 ? ExitCodes.Success : ExitCodes.Failure;
 
-        string ReadFile(string file) => UserFiles.ReadText(file, Comments.Json, terminal.Errors.WriteLine);
-
         ParsedSchema ParseSchemaFile(string file)
         {
-            var text = ReadFile(file);
+            var text = UserFiles.ReadText(file);
             try
             {
                 var format = options.Find("--type") is { } type

@@ -2,7 +2,6 @@ using System.Text;
 using System.Text.Encodings.Web;
 using System.Text.Json;
 using Milena.Schemas;
-using Milena.TextFiles;
 
 namespace Milena.Cli.SchemaFiles;
 
@@ -41,7 +40,7 @@ public sealed class SchemaDeriveCommand : ICommand
 
         try
         {
-            var shape = ReadSamples(UserFiles.ReadText(path, Comments.Json, terminal.Errors.WriteLine))
+            var shape = ReadSamples(UserFiles.ReadText(path))
                 ?? throw new CommandException(
                     $"{path} must hold JSON objects that follow each other, and nothing else.");
             var schema = format == SchemaFormat.Avro ? shape.ToAvro(name) : shape.ToJsonSchema(name);

@@ -1,8 +1,8 @@
 using System.Globalization;
 using System.Text.Json;
 using System.Text.Json.Nodes;
+using Milena.Platform.Text;
 using Milena.Schemas;
-using Milena.TextFiles;
 
 namespace Milena.Cli.SchemaFiles;
 
@@ -26,12 +26,12 @@ internal sealed record SchemaFile(
         ["record", "error", "enum", "fixed", "map", "int", "long", "float", "double", "bytes"];
 
     /// <exception cref="CommandException">The file cannot be read, or an option is wrong.</exception>
-    public static SchemaFile Read(Arguments arguments, Terminal terminal)
+    public static SchemaFile Read(Arguments arguments)
     {
         var path = arguments.TheWord("FILE");
         // Normalize line endings: they differ between checkouts of the same file, and mean nothing in any schema
         // format.
-        var text = UserFiles.ReadText(path, Comments.Json, terminal.Errors.WriteLine).ReplaceLineEndings("\n");
+        var text = UserFiles.ReadText(path).ReplaceLineEndings("\n");
         var format = arguments.Find("--type") is { } type ? ParseFormat(type) : DetectFormat(path, text);
         return new SchemaFile(path, format, text, [.. arguments.All("--reference").Select(ParseReference)]);
     }

@@ -23,7 +23,7 @@ public sealed class SchemaRegisterCommand : ICommand
     public async Task<int> RunAsync(IReadOnlyList<string> arguments, Terminal terminal)
     {
         var options = new Arguments(arguments, SchemaFile.Options);
-        var file = SchemaFile.Read(options, terminal);
+        var file = SchemaFile.Read(options);
         var subject = options.Get("--subject");
         var settings = ClientSettings.Read(options.Find("--config"), terminal.Errors.WriteLine);
         using var registry = new ServiceClient(Service.Registry, options.Find("--registry"), terminal, settings);

@@ -1,8 +1,8 @@
 using System.Text.Json;
 using System.Text.Json.Nodes;
 using Milena.Connect.Runtime;
+using Milena.Platform.Text;
 using Milena.Settings;
-using Milena.TextFiles;
 
 namespace Milena.Cli.Services;
 
@@ -20,9 +20,7 @@ internal static class ConnectorFile
         CommentHandling = JsonCommentHandling.Skip,
     };
 
-    /// <param name="tell">
-    /// Receives a warning for each JSON property that has no effect, and one if the file's encoding had to be guessed.
-    /// </param>
+    /// <param name="tell">Receives a warning for each JSON property that has no effect.</param>
     /// <returns>
     /// The settings, and the name from a <c>{"name": ..., "config": ...}</c> wrapper, or null without one.
     /// </returns>
@@ -50,15 +48,10 @@ internal static class ConnectorFile
     private static (JsonObject Settings, string? Name, string? State) ReadJsonOrProperties(
         string file, Action<string> warn) => UserFiles.Read(file, bytes =>
     {
+        var text = TextFile.WithLineFeeds(TextFile.Decode(bytes));
         var isJson = file.EndsWith(".json", StringComparison.OrdinalIgnoreCase)
-            || TextFile.DecodeUnicode(bytes, null, out _).TrimStart() is ['{' or '[' or '/' or '"', ..];
-        var warnAboutFile = UserFiles.PrefixWithFileName(file, warn);
-        if (isJson)
-        {
-            return ReadJson(TextFile.Decode(bytes, Comments.Json, warnAboutFile), warnAboutFile);
-        }
-
-        return (ReadProperties(TextFile.Decode(bytes, Comments.Properties, warnAboutFile)), null, null);
+            || text.TrimStart() is ['{' or '[' or '/' or '"', ..];
+        return isJson ? ReadJson(text, UserFiles.PrefixWithFileName(file, warn)) : (ReadProperties(text), null, null);
     });
 
     private static JsonObject ReadProperties(string text) =>

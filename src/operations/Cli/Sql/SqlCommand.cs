@@ -5,7 +5,7 @@ using Milena.Cli.Services;
 using Milena.Client.Sql;
 using Milena.Model;
 using Milena.Platform;
-using Milena.TextFiles;
+using Milena.Platform.Text;
 
 namespace Milena.Cli.Sql;
 
@@ -54,7 +54,7 @@ public sealed class SqlCommand : ICommand
             terminal with { Output = pipe ?? terminal.Output },
             Console.IsOutputRedirected ? null : () => Console.WindowWidth);
         using var shell = OpenShell(options, screen, terminal);
-        var scripts = ReadScripts(options, screen);
+        var scripts = ReadScripts(options);
         using var stop = new CancellationTokenSource();
         if (scripts.Count > 0)
         {
@@ -63,7 +63,7 @@ public sealed class SqlCommand : ICommand
 
         if (Console.IsInputRedirected || Console.IsOutputRedirected)
         {
-            return await RunScriptsAsync(shell, screen, [(OpenInput(screen, stop.Token), null)], stop);
+            return await RunScriptsAsync(shell, screen, [(OpenInput(stop.Token), null)], stop);
         }
 
         return await RunInteractiveAsync(shell, screen);
@@ -97,7 +97,7 @@ public sealed class SqlCommand : ICommand
         }
     }
 
-    private static List<(TextReader Text, string? File)> ReadScripts(Arguments options, Screen screen)
+    private static List<(TextReader Text, string? File)> ReadScripts(Arguments options)
     {
         List<(TextReader Text, string? File)> scripts = [];
         foreach (var text in options.All("-e").Concat(options.All("--execute")))
@@ -107,7 +107,7 @@ public sealed class SqlCommand : ICommand
 
         foreach (var file in options.All("-f").Concat(options.All("--file")))
         {
-            scripts.Add((new StringReader(UserFiles.ReadText(file, Comments.Sql, screen.WriteError)), file));
+            scripts.Add((new StringReader(UserFiles.ReadText(file)), file));
         }
 
         return scripts;
@@ -166,25 +166,23 @@ public sealed class SqlCommand : ICommand
     /// Opens standard input. A redirected file is decoded as a whole, like a script file. A pipe is read line by line,
     /// so that statements run as they arrive.
     /// </summary>
-    private static TextReader OpenInput(Screen screen, CancellationToken stopped)
+    private static TextReader OpenInput(CancellationToken stopped)
     {
-        const string Name = "standard input";
         var input = UserFiles.OpenInput(stopped);
         if (!input.CanSeek)
         {
-            return new UnicodeLines(input, comments: Comments.Sql);
+            return new TextLines(input);
         }
 
         using var bytes = new MemoryStream();
         input.CopyTo(bytes);
         try
         {
-            return new StringReader(
-                TextFile.Decode(bytes.ToArray(), Comments.Sql, UserFiles.PrefixWithFileName(Name, screen.WriteError)));
+            return new StringReader(TextFile.WithLineFeeds(TextFile.Decode(bytes.ToArray())));
         }
         catch (EncodingException e)
         {
-            throw new CommandException($"The {Name} cannot be read: {e.Message}");
+            throw new CommandException($"The standard input cannot be read: {e.Message}");
         }
     }
 

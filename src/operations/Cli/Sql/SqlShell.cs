@@ -1,7 +1,6 @@
 using System.Text.RegularExpressions;
 using Milena.Cli.Services;
 using Milena.Client.Sql;
-using Milena.TextFiles;
 
 namespace Milena.Cli.Sql;
 
@@ -145,7 +144,7 @@ internal sealed partial class SqlShell : IDisposable
         _scriptDepth++;
         try
         {
-            using var script = new StringReader(UserFiles.ReadText(file, Comments.Sql, _screen.WriteError));
+            using var script = new StringReader(UserFiles.ReadText(file));
             await RunAsync(script, file, cancellation);
         }
         catch (Exception e) when (e is CommandException or IOException)

@@ -1,5 +1,5 @@
+using Milena.Platform.Text;
 using Milena.Sql.Testing;
-using Milena.TextFiles;
 
 namespace Milena.Cli.Sql;
 
@@ -31,7 +31,7 @@ public sealed class SqlTestCommand : ICommand
         }
 
         // Read UTF-8, whatever the console's encoding is.
-        using var input = new UnicodeLines(UserFiles.OpenInput(CancellationToken.None));
+        using var input = new TextLines(UserFiles.OpenInput(CancellationToken.None));
         try
         {
             await SqlTests.RunAsync(input, terminal.Output);

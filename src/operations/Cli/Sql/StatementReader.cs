@@ -1,7 +1,7 @@
 using System.Runtime.CompilerServices;
 using System.Text;
 using Milena.Client.Sql;
-using Milena.TextFiles;
+using Milena.Platform.Text;
 
 namespace Milena.Cli.Sql;
 

@@ -1,7 +1,7 @@
 using Milena.Host.Configuration;
 using Milena.Model;
+using Milena.Platform.Text;
 using Milena.Settings;
-using Milena.TextFiles;
 using Milena.WebConsole;
 using Milena.Wire;
 
@@ -66,8 +66,7 @@ public sealed record ClusterFile(
         try
         {
             var settings = new Dictionary<string, string>();
-            foreach (var (key, value) in JavaProperties.Parse(
-                TextFile.DecodeUnicode(File.ReadAllBytes(path), null, out _)))
+            foreach (var (key, value) in JavaProperties.Parse(TextFile.Read(path)))
             {
                 if (CredentialPrefixes.Any(prefix => key.StartsWith(prefix, StringComparison.Ordinal)))
                 {

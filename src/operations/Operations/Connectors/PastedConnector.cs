@@ -1,7 +1,7 @@
 using System.Text;
 using System.Text.Json;
 using System.Text.RegularExpressions;
-using Milena.TextFiles;
+using Milena.Platform.Text;
 
 namespace Milena.Operations.Connectors;
 

@@ -1,10 +1,10 @@
 using System.Security.Cryptography;
 using System.Text;
 using Microsoft.Extensions.Logging;
+using Milena.Platform.Text;
 using Milena.Sql.Execution;
 using Milena.Sql.Parsing;
 using Milena.Sql.Views;
-using Milena.TextFiles;
 
 namespace Milena.Sql.Server.Running;
 
@@ -56,10 +56,7 @@ internal sealed partial class StatementsFile(
     {
         try
         {
-            return TextFile.Decode(
-                await File.ReadAllBytesAsync(path, cancellation),
-                Comments.Sql,
-                notice => HasNotice(logger, path, notice));
+            return TextFile.WithLineFeeds(TextFile.Decode(await File.ReadAllBytesAsync(path, cancellation)));
         }
         catch (EncodingException e)
         {

@@ -1,8 +1,8 @@
 using System.Globalization;
 using System.Text.RegularExpressions;
+using Milena.Platform.Text;
 using Milena.Sql.Dialects;
 using Milena.Sql.PullQueries;
-using Milena.TextFiles;
 
 namespace Milena.Sql.Parsing;
 

@@ -77,7 +77,7 @@ public sealed class SchemaCommandTests(SchemaCommandTests.Registry registry)
     [Theory]
     [InlineData("utf-8", true)]
     [InlineData("utf-16", true)]
-    [InlineData("utf-16BE", false)]
+    [InlineData("utf-8", false)]
     public async Task A_file_is_read_as_editors_save_it(string encoding, bool hasMark)
     {
         var text = "syntax = \"proto3\";\r\n\r\nmessage User {\r\n  int32 id = 1; // né\r\n}\r\n";

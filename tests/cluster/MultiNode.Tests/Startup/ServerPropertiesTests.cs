@@ -79,18 +79,14 @@ public sealed class ServerPropertiesTests : IDisposable
     }
 
     [Fact]
-    public void A_non_ASCII_value_is_read_in_UTF_8_and_in_Latin_1()
+    public void A_non_ASCII_value_is_read_in_UTF_8_and_rejected_in_Latin_1()
     {
-        const string text = "broker.rack=Zürich";
+        const string text = "node.id=1\nbroker.rack=Zürich";
         Assert.Equal("Zürich", Load(Encoding.UTF8.GetBytes(text)).Kafka.Find("broker.rack"));
-        Assert.Equal("Zürich", Load(Encoding.Latin1.GetBytes(text)).Kafka.Find("broker.rack"));
-        Assert.Contains(
-            "(line 1), and is read as ISO-8859-1", Assert.Single(Load(Encoding.Latin1.GetBytes(text)).EncodingNotices));
+        Assert.EndsWith(
+            ".properties cannot be read: Line 2 is not in UTF-8. Save it as UTF-8.",
+            Assert.Throws<StartupException>(() => Load(Encoding.Latin1.GetBytes(text))).Message);
     }
-
-    [Fact]
-    public void UTF_16_without_a_byte_order_mark_is_read() =>
-        AssertShipped("utf-16", Encoding.Unicode.GetBytes(Shipped));
 
     [Fact]
     public void An_unknown_key_causes_a_warning_and_is_ignored()
@@ -157,10 +153,6 @@ public sealed class ServerPropertiesTests : IDisposable
     [Fact]
     public void HOCON_content_in_server_properties_is_parsed_as_HOCON() =>
         Assert.Equal(7, Load("# a node\nmilena {\n  node-id = 7\n}"u8).NodeId);
-
-    [Fact]
-    public void A_Latin_1_byte_in_a_comment_does_not_corrupt_values_in_a_file_marked_as_UTF_8() =>
-        Assert.Equal("/tmp/Jürgen", Load([.. "\uFEFF# f"u8, 0xFC, .. "r\nlog.dirs=/tmp/Jürgen\n"u8]).DataDirectory);
 
     public void Dispose() => _folder.Delete(recursive: true);
 

@@ -52,13 +52,12 @@ public sealed class ConnectCommandTests : IDisposable
     [InlineData(
         "// ours\n{\"connector.class\": \"FileStreamSource\", \"file\": \"Köln.txt\", \"topic\": \"a\",}",
         0,
-        "read as windows-1252")]
+        "\"value\":\"first\"")]
     [InlineData("{\n\"a\": 1,\n\"b\" 2}", 2, "cannot be read: Line 3, byte 5: ")]
-    public void Settings_are_JSON_or_properties_and_may_be_in_a_code_page(
-        string settings, int exitCode, string expected)
+    public void Settings_are_JSON_or_properties(string settings, int exitCode, string expected)
     {
         File.WriteAllText(Path.Combine(_folder, "Köln.txt"), "first\n");
-        File.WriteAllText(Path.Combine(_folder, "settings"), settings, System.Text.Encoding.Latin1);
+        File.WriteAllText(Path.Combine(_folder, "settings"), settings);
 
         var (code, printed) = Run("preview", "settings", "--count", "1");
 

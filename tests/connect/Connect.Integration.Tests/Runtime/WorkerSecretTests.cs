@@ -57,7 +57,7 @@ public sealed class WorkerSecretTests : IDisposable
         {
             var setting = reference.Replace("NAME", name, StringComparison.Ordinal)
                 .Replace("FOLDER", allowed, StringComparison.Ordinal);
-            return new ConfigProviders(worker, Assert.Fail)
+            return new ConfigProviders(worker)
                 .Resolve(new Dictionary<string, string?> { ["password"] = setting })["password"];
         }
     }

@@ -60,24 +60,22 @@ public sealed class WorkerSettingsTests
                 new Dictionary<string, string?> { ["connector.client.config.override.policy"] = "Some" }));
 
     [Fact]
-    public void A_secret_file_that_is_not_UTF_8_causes_a_warning_instead_of_a_guessed_encoding()
+    public void A_secret_file_that_is_not_UTF_8_is_rejected_with_its_line()
     {
         var file = Path.GetTempFileName();
-        var warnings = new List<string>();
         var providers = new ConfigProviders(
             new Dictionary<string, string?>
             {
                 ["config.providers"] = "file",
                 ["config.providers.file.class"] = "FileConfigProvider",
-            },
-            warnings.Add);
+            });
         try
         {
-            File.WriteAllText(file, "# für\r\npassword=Jürgen\r\n", System.Text.Encoding.Latin1);
-            Assert.Equal(
-                "J\uFFFDrgen",
-                providers.Resolve(new Dictionary<string, string?> { ["key"] = $"${{file:{file}:password}}" })["key"]);
-            Assert.StartsWith($"{file}: Line 2 is not in UTF-8.", Assert.Single(warnings), StringComparison.Ordinal);
+            File.WriteAllText(file, "# shop\r\npassword=Jürgen\r\n", System.Text.Encoding.Latin1);
+            var error = Assert.Throws<ConfigException>(
+                () => providers.Resolve(new Dictionary<string, string?> { ["key"] = $"${{file:{file}:password}}" }));
+            Assert.Contains(
+                $"{file}:password}} cannot be read: Line 2 is not in UTF-8.", error.Message, StringComparison.Ordinal);
         }
         finally
         {
@@ -95,7 +93,7 @@ public sealed class WorkerSettingsTests
             ["config.providers.file.class"] = "org.apache.kafka.common.config.provider.FileConfigProvider",
             ["config.providers.directory.class"] = "org.apache.kafka.common.config.provider.DirectoryConfigProvider",
             ["config.providers.directory.param.allowed.paths"] = "/run/secrets",
-        }, Assert.Fail);
+        });
         var name = $"{Guid.NewGuid():N}.txt";
         File.WriteAllText(name, "password=hammer");
         try

@@ -6,29 +6,31 @@ namespace Milena.Connectors.Tests.Files;
 
 public sealed class CodePageTests
 {
+    private const string Name = "Иван Петров из города Москва";
+
     /// <summary>A UTF-8 file with one Latin-1 byte (0xE4, 'ä') in line 4.</summary>
     private static readonly byte[] Mixed = [.. "id,name\n1,Müller\n2,Köln\n3,B"u8, 0xE4, .. "r\n"u8];
 
     [Fact]
-    public Task Latin_1_CSV_is_read_and_the_detected_encoding_is_reported() =>
-        AssertReadAsync<SpoolDirCsvSourceConnector>("a.csv", "id,name\r\n1,Smith\r\n2,Zoë\r\n", 2, "csv.file.charset");
+    public Task A_code_page_in_CSV_is_guessed_and_reported() =>
+        AssertReadAsync<SpoolDirCsvSourceConnector>("a.csv", $"id,name\n1,Smith\n2,{Name}\n", 2, "csv.file.charset");
 
     [Fact]
-    public Task Latin_1_JSON_is_read_and_the_detected_encoding_is_reported() =>
-        AssertReadAsync<SpoolDirJsonSourceConnector>("a.json", """{"name":"Zoë"}""", 1);
+    public Task A_code_page_in_JSON_is_guessed_and_reported() =>
+        AssertReadAsync<SpoolDirJsonSourceConnector>("a.json", $$"""{"name":"{{Name}}"}""", 1);
 
     [Fact]
-    public Task Latin_1_schemaless_JSON_is_read_and_the_detected_encoding_is_reported() =>
-        AssertReadAsync<SpoolDirSchemaLessJsonSourceConnector>("a.json", """{"name":"Zoë"}""", 1);
+    public Task A_code_page_in_schemaless_JSON_is_guessed_and_reported() =>
+        AssertReadAsync<SpoolDirSchemaLessJsonSourceConnector>("a.json", $$"""{"name":"{{Name}}"}""", 1);
 
     [Fact]
-    public Task Latin_1_lines_are_read_and_the_detected_encoding_is_reported() =>
-        AssertReadAsync<SpoolDirLineDelimitedSourceConnector>("a.txt", "Zoë\n", 1);
+    public Task A_code_page_in_lines_is_guessed_and_reported() =>
+        AssertReadAsync<SpoolDirLineDelimitedSourceConnector>("a.txt", $"{Name}\n", 1);
 
     [Fact]
     public async Task A_UTF_8_byte_order_mark_is_stripped_even_if_the_content_is_Latin_1()
     {
-        await using var source = await FolderSource.OfCsv().StartAsync();
+        await using var source = await FolderSource.OfCsv(("csv.file.charset", "ISO-8859-1")).StartAsync();
         source.Write("a.csv", [.. Encoding.UTF8.Preamble, .. Encoding.Latin1.GetBytes("id,name\n1,Jürgen\n2,Köln\n")]);
 
         Assert.Equal(["id=1 name=Jürgen", "id=2 name=Köln"], Rows.Of(await source.ReadAsync(2)));
@@ -48,29 +50,37 @@ public sealed class CodePageTests
         Assert.Contains("ine 4", source.Reported["a.csv"], StringComparison.Ordinal);
     }
 
-    [Fact]
-    public async Task A_file_with_mixed_encodings_is_rejected_without_suggesting_a_setting()
+    [Theory]
+    [InlineData(null, "a.csv: Line 4 is not in UTF-8. Save the whole file as UTF-8, or name its character set in csv.")]
+    [InlineData("US-ASCII", "a.csv: Line 2 is not in US-ASCII.")]
+    public async Task A_file_with_invalid_bytes_is_rejected_with_their_line(string? charset, string error)
     {
-        await using var source = await FolderSource.OfCsv().StartAsync();
+        await using var source =
+            await FolderSource.OfCsv(charset is null ? [] : [("csv.file.charset", charset)]).StartAsync();
         source.Write("a.csv", Mixed);
 
         Assert.Empty(await source.PollAsync());
-        Assert.StartsWith(
-            "a.csv: Line 4 is not in UTF-8, and other lines are. Save the whole file as UTF-8. The file is in",
-            source.Reported["a.csv"]);
+        Assert.StartsWith(error, source.Reported["a.csv"]);
     }
 
-    [Theory]
-    [InlineData("UTF-8", "id=3 name=B\uFFFDr", "not UTF-8, first in line 4")]
-    [InlineData("windows-1252", "id=1 name=MÃ¼ller", "reads as 'MÃ¼ller': csv.file.charset decides")]
-    public async Task Characters_garbled_by_the_configured_charset_are_reported(
-        string charset, string row, string notice)
+    [Fact]
+    public async Task UTF_16_without_a_byte_order_mark_needs_the_setting()
     {
-        await using var source = await FolderSource.OfCsv(("csv.file.charset", charset)).StartAsync();
+        await using var source = await FolderSource.OfCsv().StartAsync();
+        source.Write("a.csv", Encoding.Unicode.GetBytes("id,name\n1,Anna\n"));
+
+        Assert.Empty(await source.PollAsync());
+        Assert.Contains("csv.file.charset, such as UTF-16LE", source.Reported["a.csv"], StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public async Task With_the_setting_UTF_8_invalid_bytes_are_replaced_and_reported()
+    {
+        await using var source = await FolderSource.OfCsv(("csv.file.charset", "UTF-8")).StartAsync();
         source.Write("a.csv", Mixed);
 
-        Assert.Contains(row, Rows.Of(await source.ReadAsync(3)));
-        Assert.Contains(notice, source.Reported["a.csv"], StringComparison.Ordinal);
+        Assert.Contains("id=3 name=B\uFFFDr", Rows.Of(await source.ReadAsync(3)));
+        Assert.Contains("Line 4 is not in UTF-8", source.Reported["a.csv"], StringComparison.Ordinal);
     }
 
     [Fact]
@@ -84,26 +94,7 @@ public sealed class CodePageTests
         source.Write("a.json", [.. "{\"name\":\"Müller\"}\n{\"name\":\"B"u8, 0xE4, .. "r\"}\n"u8]);
 
         Assert.Equal(["name=B\uFFFDr"], Rows.Of(await source.PollAsync()));
-        Assert.Contains("first in line 2", source.Reported["a.json"], StringComparison.Ordinal);
-    }
-
-    [Theory]
-    [InlineData(
-        "macintosh",
-        "Name;Ort\rMüller;Köln\rBär;Zürich\r",
-        "Name=Bär Ort=Zürich",
-        "(line 2), and is read as macintosh, with words such as")]
-    [InlineData(
-        "windows-1252", "Name;Ort\rMüller;Köln\rBär;Zürich\r", "Name=Bär Ort=Zürich", "is read as windows-1252")]
-    [InlineData("windows-1252", "id;name\n1;Anna\n2;Zoë", "id=2 name=Zoë", "is read as windows-1252")]
-    public async Task Line_endings_do_not_mislead_encoding_detection(
-        string page, string text, string last, string notice)
-    {
-        await using var source = await FolderSource.OfCsv().StartAsync();
-        source.Write("a.csv", text, CodePagesEncodingProvider.Instance.GetEncoding(page));
-
-        Assert.Equal(last, Rows.Of(await source.ReadAsync(2)).Last());
-        Assert.Contains(notice, source.Reported["a.csv"], StringComparison.Ordinal);
+        Assert.Contains("Line 2 is not in UTF-8", source.Reported["a.json"], StringComparison.Ordinal);
     }
 
     [Fact]
@@ -130,11 +121,11 @@ public sealed class CodePageTests
         where T : SourceConnector, new()
     {
         await using var source = await FolderSource.Of<T>().StartAsync();
-        source.Write(name, text, Encoding.Latin1);
+        source.Write(name, text, CodePagesEncodingProvider.Instance.GetEncoding(1251));
 
-        Assert.Contains("Zoë", Rows.Of(await source.ReadAsync(count)).Last(), StringComparison.Ordinal);
+        Assert.Contains(Name, Rows.Of(await source.ReadAsync(count)).Last(), StringComparison.Ordinal);
         Assert.Contains(
-            $"is read as windows-1252, with words such as 'Zoë': {setting} decides.",
+            $"is read as windows-1251. That is a guess: {setting} decides.",
             source.Reported[name],
             StringComparison.Ordinal);
     }

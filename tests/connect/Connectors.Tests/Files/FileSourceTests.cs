@@ -71,7 +71,7 @@ public sealed class FileSourceTests : IDisposable
             await FolderSource.Of<FileStreamSourceConnector>(("file", File), ("topic", "lines")).StartAsync();
 
         Assert.Matches(
-            "is in utf-16.*SpoolDirLineDelimitedSourceConnector",
+            "is in UTF-16.*SpoolDirLineDelimitedSourceConnector",
             (await Assert.ThrowsAsync<ConnectException>(source.PollAsync)).Message);
     }
 

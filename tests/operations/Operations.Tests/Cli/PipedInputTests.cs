@@ -1,6 +1,5 @@
 using System.Text;
 using Milena.Cli;
-using Milena.TextFiles;
 
 namespace Milena.Operations.Tests.Cli;
 
@@ -10,7 +9,7 @@ public sealed class PipedInputTests
     public void A_last_line_without_a_line_break_is_withheld_after_a_signal()
     {
         using var input = OpenPipe("100205\n100", new CancellationToken(canceled: true));
-        using var lines = new UnicodeLines(input);
+        using var lines = new TextLines(input);
 
         Assert.Equal("100205", lines.ReadLine());
         Assert.Throws<OperationCanceledException>(lines.ReadLine);
@@ -23,7 +22,7 @@ public sealed class PipedInputTests
     public void Any_other_last_line_is_read(string text, bool isStopped)
     {
         using var input = OpenPipe(text, new CancellationToken(isStopped));
-        using var lines = new UnicodeLines(input);
+        using var lines = new TextLines(input);
 
         Assert.Equal("100205", lines.ReadLine());
         Assert.Equal("100", lines.ReadLine());

@@ -112,7 +112,8 @@ public sealed class RecordCommandTests(MilenaFixture milena) : CommandTest(milen
         "Line 2: There is no '|' between key and value. Nothing was written.",
         new byte[] { (byte)'a', (byte)'|', (byte)'b', (byte)'\n', (byte)'c' })]
     [InlineData(
-        "Line 2: It is not in UTF-8.", new byte[] { (byte)'a', (byte)'|', (byte)'b', (byte)'\n', 0xff, (byte)'|' })]
+        "is not in UTF-8. Name its character set with --charset.",
+        new byte[] { (byte)'a', (byte)'|', (byte)'b', (byte)'\n', 0xff, (byte)'|' })]
     public async Task A_line_that_cannot_be_written_is_named_and_nothing_is_written(string message, byte[] content)
     {
         var topic = NewName("torn");

@@ -203,7 +203,7 @@ public sealed class ResourceFileTests : IDisposable
     {
         File.WriteAllText(_file, "topics:\n  a: {settings: {b: Größe}}", Encoding.Latin1);
         var mistake = Assert.Throws<CommandException>(() => ResourceFile.Read(_file));
-        Assert.Contains("line 2: This line is not in UTF-8", mistake.Message, StringComparison.Ordinal);
+        Assert.Contains("cannot be read: Line 2 is not in UTF-8", mistake.Message, StringComparison.Ordinal);
     }
 
     private ResourceSet Read(string text)

@@ -40,6 +40,19 @@ public sealed class UserFileTests(ServiceCommandTests.WithRegistry milena)
     }
 
     [Fact]
+    public async Task Records_in_a_code_page_need_its_name()
+    {
+        var topic = await NewTopicAsync();
+        await File.WriteAllTextAsync(_file, "Anna\nJürgen\n", Encoding.Latin1);
+
+        var rejected = await RunAsync("produce", topic, "--file", _file);
+        (await RunAsync("produce", topic, "--file", _file, "--charset", "windows-1252")).Succeeded();
+
+        Assert.StartsWith($"milena: Line 2: {_file} is not in UTF-8.", rejected.Errors, StringComparison.Ordinal);
+        Assert.Equal(["Anna", "Jürgen"], (await RunAsync("consume", topic, "--from", "earliest")).Lines.Order());
+    }
+
+    [Fact]
     public async Task A_Latin1_password_file_is_rejected()
     {
         await File.WriteAllTextAsync(_file, "Jürgen\r\n", Encoding.Latin1);
@@ -50,8 +63,7 @@ public sealed class UserFileTests(ServiceCommandTests.WithRegistry milena)
     }
 
     [Theory]
-    [InlineData("# für Köln\nclient.id=a", 0, "^$")]
-    [InlineData("# für Köln\nclient.id=a\nssl.key.password=Jürgen", 0, "Line 3 is not in UTF-8")]
+    [InlineData("# shop\nclient.id=a\nssl.key.password=Jürgen", 2, "Line 3 is not in UTF-8")]
     [InlineData("\nclient.id=a\nssl.key.password=se\\ucret", 2, @"Line 3: '\\u' begins no character")]
     public async Task A_problem_in_the_settings_of_a_client_is_reported_with_its_line(
         string text, int exitCode, string errors)

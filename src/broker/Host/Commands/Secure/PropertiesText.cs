@@ -1,5 +1,5 @@
 using System.Text.RegularExpressions;
-using Milena.TextFiles;
+using Milena.Platform.Text;
 using Milena.Wire;
 
 namespace Milena.Host.Commands.Secure;
@@ -25,16 +25,7 @@ internal sealed class PropertiesText
     public IReadOnlyDictionary<string, string> Values { get; }
 
     /// <exception cref="FormatException">The file is not in Unicode, or an escape is not valid.</exception>
-    public static PropertiesText Decode(byte[] bytes)
-    {
-        var text = TextFile.DecodeUnicode(bytes, comments: null, out var invalidLine);
-        if (invalidLine is not null)
-        {
-            throw new FormatException($"line {invalidLine} is not in UTF-8.");
-        }
-
-        return new PropertiesText(text);
-    }
+    public static PropertiesText Decode(byte[] bytes) => new(TextFile.Decode(bytes));
 
     /// <summary>Replaces the value of a key, or adds the key at the end.</summary>
     public PropertiesText With(string key, string value)

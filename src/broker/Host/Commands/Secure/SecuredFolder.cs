@@ -2,7 +2,7 @@ using System.Security.Cryptography;
 using System.Security.Cryptography.X509Certificates;
 using System.Text.RegularExpressions;
 using Milena.Host.Configuration;
-using Milena.TextFiles;
+using Milena.Platform.Text;
 
 namespace Milena.Host.Commands.Secure;
 
@@ -120,8 +120,7 @@ internal sealed partial class SecuredFolder(string path)
         {
             throw new StartupException($"{PathOf(name)} cannot be read, and nothing was changed: {e.Message}");
         }
-        catch (Exception e)
-            when (e is CryptographicException or ArgumentException or FormatException or EncodingException)
+        catch (Exception e) when (e is CryptographicException or ArgumentException or FormatException)
         {
             throw Unusable(name, e.Message);
         }

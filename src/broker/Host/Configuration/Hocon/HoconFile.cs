@@ -1,4 +1,4 @@
-using Milena.TextFiles;
+using Milena.Platform.Text;
 
 namespace Milena.Host.Configuration.Hocon;
 

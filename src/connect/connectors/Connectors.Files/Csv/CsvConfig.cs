@@ -1,5 +1,5 @@
 using Milena.Connect.Api;
-using Milena.TextFiles;
+using Milena.Platform.Text;
 
 namespace Milena.Connectors.Files;
 

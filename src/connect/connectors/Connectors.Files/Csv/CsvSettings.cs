@@ -1,6 +1,6 @@
 using System.Text;
 using Milena.Connect.Api;
-using Milena.TextFiles;
+using Milena.Platform.Text;
 
 namespace Milena.Connectors.Files;
 

@@ -1,7 +1,7 @@
 using System.Text;
 using System.Text.RegularExpressions;
 using Milena.Connect.Api;
-using Milena.TextFiles;
+using Milena.Platform.Text;
 
 namespace Milena.Connectors.Files;
 

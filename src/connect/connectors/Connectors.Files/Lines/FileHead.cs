@@ -1,7 +1,7 @@
 using System.Security.Cryptography;
 using System.Text;
 using Microsoft.Win32.SafeHandles;
-using Milena.TextFiles;
+using Milena.Platform.Text;
 
 namespace Milena.Connectors.Files;
 
@@ -15,8 +15,9 @@ internal sealed class FileHead
 
     private FileHead(byte[] bytes) => _bytes = bytes;
 
-    /// <summary>UTF-16 or UTF-32, if the file is in one of them.</summary>
-    public Encoding? WideEncoding => Encodings.FindWide(_bytes);
+    /// <summary>Whether the file is in UTF-16 or UTF-32, by its byte order mark or a zero in its first character.</summary>
+    public bool IsWide =>
+        Encodings.FindMarked(_bytes) is UnicodeEncoding or UTF32Encoding || _bytes is [not 0, 0, ..] or [0, not 0, ..];
 
     public static FileHead Read(SafeFileHandle file)
     {

@@ -244,9 +244,9 @@ internal sealed class FileStreamSourceTask : SourceTask
     private void CheckEncoding(FileHead head)
     {
         const string Fix = $"Save it as UTF-8, or read it with {nameof(SpoolDirLineDelimitedSourceConnector)}, which finds the character set.";
-        if (head.WideEncoding is { } wide)
+        if (head.IsWide)
         {
-            throw new ConnectException($"{_path} is in {wide.WebName}, and this connector reads UTF-8. {Fix}");
+            throw new ConnectException($"{_path} is in UTF-16 or UTF-32, and this connector reads UTF-8. {Fix}");
         }
 
         if (!_hasReportedEncoding && _reader!.FirstInvalidLinePosition is { } position)

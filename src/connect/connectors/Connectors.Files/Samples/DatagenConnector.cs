@@ -1,6 +1,6 @@
 using System.Globalization;
 using Milena.Connect.Api;
-using Milena.TextFiles;
+using Milena.Platform.Text;
 
 namespace Milena.Connectors.Files;
 
@@ -74,7 +74,7 @@ public sealed class DatagenConnector : SourceConnector
     public override Task StartAsync(IConnectorContext context, ConfigValues config, CancellationToken cancellation)
     {
         _settings = config.Settings;
-        ResolveKind(config, notice => context.ReportStatus(SchemaFile, notice));
+        ResolveKind(config);
         return System.Threading.Tasks.Task.CompletedTask;
     }
 
@@ -90,9 +90,9 @@ public sealed class DatagenConnector : SourceConnector
     public override SourceTask CreateTask() => new DatagenTask();
 
     /// <exception cref="ConfigException">The schema cannot be used, or it lacks the key's field.</exception>
-    internal static SampleKind ResolveKind(ConfigValues config, Action<string>? reportNotice = null)
+    internal static SampleKind ResolveKind(ConfigValues config)
     {
-        var kind = LoadKind(config, reportNotice);
+        var kind = LoadKind(config);
         var field = config.Find(KeyField);
         if (string.IsNullOrEmpty(field))
         {
@@ -108,7 +108,7 @@ public sealed class DatagenConnector : SourceConnector
         return kind with { KeyField = field };
     }
 
-    private static SampleKind LoadKind(ConfigValues config, Action<string>? reportNotice)
+    private static SampleKind LoadKind(ConfigValues config)
     {
         if (config.Find(SchemaText) is { Length: > 0 } text)
         {
@@ -117,7 +117,7 @@ public sealed class DatagenConnector : SourceConnector
 
         if (config.Find(SchemaFile) is { Length: > 0 } file)
         {
-            return AvroSamples.Read(SchemaFile, ReadSchemaFile(file, reportNotice));
+            return AvroSamples.Read(SchemaFile, ReadSchemaFile(file));
         }
 
         return Kinds[config.GetString(Quickstart)];
@@ -133,12 +133,11 @@ public sealed class DatagenConnector : SourceConnector
         return error.Message.Contains(SchemaText, StringComparison.Ordinal) ? SchemaText : KeyField;
     }
 
-    private static string ReadSchemaFile(string path, Action<string>? reportNotice)
+    private static string ReadSchemaFile(string path)
     {
         try
         {
-            return TextFile.Decode(
-                File.ReadAllBytes(path), Comments.Json, notice => reportNotice?.Invoke($"{path}: {notice}"));
+            return TextFile.WithLineFeeds(TextFile.Read(path));
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException or EncodingException)
         {

@@ -1,5 +1,5 @@
 using System.Text;
-using Milena.TextFiles;
+using Milena.Platform.Text;
 
 namespace Milena.Connectors.Http;
 
@@ -21,7 +21,8 @@ internal static class Charsets
             return body.AsMemory(start);
         }
 
-        return StrictUtf8.GetBytes(encoding.GetString(body, start, body.Length - start));
+        var strict = Encodings.WithFallback(encoding, DecoderFallback.ExceptionFallback);
+        return StrictUtf8.GetBytes(strict.GetString(body, start, body.Length - start));
     }
 
     /// <exception cref="DecoderFallbackException">The body is not in that character set.</exception>

@@ -4,7 +4,7 @@ using Duende.IdentityModel;
 using Duende.IdentityModel.Client;
 using Microsoft.IdentityModel.JsonWebTokens;
 using Microsoft.IdentityModel.Tokens;
-using Milena.TextFiles;
+using Milena.Platform.Text;
 
 namespace Milena.Connectors.Salesforce;
 

@@ -1,6 +1,5 @@
 using System.Globalization;
 using Milena.Client.Sql;
-using Milena.TextFiles;
 
 namespace Milena.Cli.Sql.Migrations;
 
@@ -102,7 +101,7 @@ internal sealed class Migrator(MigrationProject project, SqlClient sql, Screen s
             screen.WriteLine($"Version {migration.Version}: {migration.Name}");
             if (isDryRun)
             {
-                screen.WriteLine(UserFiles.ReadText(migration.File, Comments.Sql, screen.WriteError));
+                screen.WriteLine(UserFiles.ReadText(migration.File));
                 continue;
             }
 

@@ -100,19 +100,15 @@ public sealed class ShellSessionTests : ShellTest
     }
 
     [Fact]
-    public async Task A_non_UTF8_file_is_read_and_the_guessed_encoding_is_reported()
+    public async Task A_file_that_is_not_in_UTF_8_is_rejected_with_its_line()
     {
         var file = Path.GetTempFileName();
         try
         {
             await File.WriteAllTextAsync(
                 file, "\nSELECT * FROM widgets WHERE id = 'Jürgen';", System.Text.Encoding.Latin1);
-            Assert.Equal(ExitCodes.Success, await RunAsync("-f", file));
-            var query =
-                JsonDocument.Parse(Server.Requests.Single(request => request.Path == "/query-stream").Body).RootElement;
-            Assert.Contains("'Jürgen'", query.GetProperty("sql").GetString(), StringComparison.Ordinal);
-            Assert.Contains(
-                $"{file}: It is not in UTF-8 (line 2), and is read as windows-1252.", Errors, StringComparison.Ordinal);
+            var error = await Assert.ThrowsAsync<CommandException>(() => RunAsync("-f", file));
+            Assert.Equal($"The file {file} cannot be read: Line 2 is not in UTF-8. Save it as UTF-8.", error.Message);
         }
         finally
         {

@@ -1,14 +1,11 @@
 using System.Globalization;
 using System.Text;
 
-namespace Milena.TextFiles;
+namespace Milena.Platform.Text;
 
-/// <summary>Finds encodings by name, by byte order mark, or by the zero bytes typical of UTF-16 and UTF-32.</summary>
-public static class Encodings
+/// <summary>Finds encodings by name or by byte order mark.</summary>
+internal static class Encodings
 {
-    /// <summary>How many bytes at the start of a text <see cref="FindWide"/> looks at.</summary>
-    public const int HeadBytes = 1024;
-
     private static readonly UTF32Encoding BigEndianUtf32 = new(bigEndian: true, byteOrderMark: true);
 
     /// <summary>Java's names that .NET does not know.</summary>
@@ -46,7 +43,6 @@ public static class Encodings
         }
     }
 
-    /// <summary>Looks for a byte order mark.</summary>
     /// <returns>The encoding that the text's byte order mark names; null if it has none.</returns>
     public static Encoding? FindMarked(ReadOnlySpan<byte> text) => text switch
     {
@@ -58,55 +54,14 @@ public static class Encodings
         _ => null,
     };
 
-    /// <summary>
-    /// Recognizes UTF-16 and UTF-32 by a byte order mark, or by the zeros that they write beside each ASCII character.
-    /// </summary>
-    /// <returns>Null for all other encodings.</returns>
-    public static Encoding? FindWide(ReadOnlySpan<byte> text)
-    {
-        if (FindMarked(text) is { } marked)
-        {
-            return marked is UTF8Encoding ? null : marked;
-        }
-
-        var head = text[..Math.Min(text.Length, HeadBytes)];
-        var zerosAtEven = 0;
-        var zerosAtOdd = 0;
-        for (var i = 0; i < head.Length; i++)
-        {
-            if (head[i] != 0)
-            {
-                continue;
-            }
-
-            if (i % 2 == 0)
-            {
-                zerosAtEven++;
-            }
-            else
-            {
-                zerosAtOdd++;
-            }
-        }
-
-        return head switch
-        {
-            [not 0, 0, 0, 0, not 0, 0, 0, 0, ..] => Encoding.UTF32,
-            [0, 0, 0, not 0, 0, 0, 0, not 0, ..] => BigEndianUtf32,
-            [not 0, 0, not 0, 0, ..] => Encoding.Unicode,
-            [0, not 0, 0, not 0, ..] => Encoding.BigEndianUnicode,
-            // In UTF-16 that is mostly ASCII, over half of the high bytes are zero, but few of the low bytes are.
-            _ when zerosAtOdd > head.Length / 4 && zerosAtEven < zerosAtOdd / 8 => Encoding.Unicode,
-            _ when zerosAtEven > head.Length / 4 && zerosAtOdd < zerosAtEven / 8 => Encoding.BigEndianUnicode,
-            _ => null,
-        };
-    }
-
-    /// <summary>Returns a copy of the encoding with another decoder fallback.</summary>
-    internal static Encoding WithFallback(Encoding encoding, DecoderFallback fallback)
+    /// <summary>Returns a copy of the encoding that treats invalid bytes in another way.</summary>
+    public static Encoding WithFallback(Encoding encoding, DecoderFallback fallback)
     {
         var copy = (Encoding)encoding.Clone();
         copy.DecoderFallback = fallback;
         return copy;
     }
+
+    /// <summary>The name for messages, such as <c>UTF-8</c>.</summary>
+    public static string NameOf(Encoding encoding) => encoding.WebName.ToUpperInvariant();
 }

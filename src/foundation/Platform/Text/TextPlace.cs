@@ -2,10 +2,10 @@ using System.Globalization;
 using System.Text.Json;
 using System.Text.RegularExpressions;
 
-namespace Milena.TextFiles;
+namespace Milena.Platform.Text;
 
 /// <summary>A one-based line and column in a file.</summary>
-public readonly partial record struct TextPlace(int Line, int Column)
+internal readonly partial record struct TextPlace(int Line, int Column)
 {
     /// <summary>The line and column of a character, given by its index from 0.</summary>
     public static TextPlace Of(string text, int position)

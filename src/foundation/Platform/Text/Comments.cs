@@ -1,9 +1,9 @@
 using System.Text.RegularExpressions;
 
-namespace Milena.TextFiles;
+namespace Milena.Platform.Text;
 
 /// <summary>Finds and blanks out the comments in the text of one language.</summary>
-public sealed partial class Comments
+internal sealed partial class Comments
 {
     private readonly Regex _parts;
 
@@ -18,9 +18,6 @@ public sealed partial class Comments
 
     /// <summary>The comments of JSON and Protobuf.</summary>
     public static Comments Json { get; } = new(JsonParts());
-
-    /// <summary>The comments of Java's properties files.</summary>
-    public static Comments Properties { get; } = new(PropertiesParts());
 
     /// <summary>The text with blanks in place of its comments. All else keeps its position, line and column.</summary>
     public string Blank(string text) => _parts.Replace(text, BlankIfComment);
@@ -40,8 +37,4 @@ public sealed partial class Comments
 
     [GeneratedRegex("""["](?>[^"\\\n]+|\\.)*"?|(?<comment>//.*|/\*[\s\S]*?(\*/|\z))""")]
     private static partial Regex JsonParts();
-
-    // A line that starts with # or !, unless it continues a previous line that ends with a backslash.
-    [GeneratedRegex(@"(?<!\\\r?\n)^[ \t]*(?<comment>[#!][^\r\n]*)", RegexOptions.Multiline)]
-    private static partial Regex PropertiesParts();
 }
