@@ -6,7 +6,6 @@ using ICSharpCode.SharpZipLib;
 using ICSharpCode.SharpZipLib.BZip2;
 using Milena.Connect.Api;
 using Snappier;
-using ZstdSharp;
 
 namespace Milena.Connect.Formats;
 
@@ -82,14 +81,14 @@ internal sealed class AvroContainer
             return _codec switch
             {
                 "deflate" => ReadAll(new DeflateStream(new MemoryStream(packed), CompressionMode.Decompress)),
-                "zstandard" => ReadAll(new DecompressionStream(new MemoryStream(packed))),
+                "zstandard" => ReadAll(new ZstandardStream(new MemoryStream(packed), CompressionMode.Decompress)),
                 "bzip2" => ReadAll(new BZip2InputStream(new MemoryStream(packed))),
                 "snappy" => DecompressSnappy(packed),
                 _ => packed,
             };
         }
         catch (Exception e)
-            when (e is InvalidDataException or ZstdException or SharpZipBaseException or EndOfStreamException
+            when (e is InvalidDataException or SharpZipBaseException or IOException
                 or InvalidOperationException or IndexOutOfRangeException)
         {
             // The libraries report damaged input with all of these.

@@ -1,6 +1,5 @@
+using System.Buffers;
 using System.IO.Compression;
-using ZstdSharp;
-using ZstdSharp.Unsafe;
 
 namespace Milena.Model;
 
@@ -49,8 +48,10 @@ public static class Compression
     /// <summary>Kafka's default for Zstandard.</summary>
     public const int DefaultZstdLevel = 3;
 
-    [ThreadStatic]
-    private static Decompressor? _zstdDecompressor;
+    /// <summary>Lets Zstandard choose the window by the level and the size.</summary>
+    private const int AutomaticZstdWindow = 0;
+
+    private static ReadOnlySpan<byte> GzipMagic => [0x1F, 0x8B];
 
     /// <summary>Whether a number from a batch's attributes names a codec.</summary>
     public static bool IsKnown(CompressionCodec codec) =>
@@ -155,10 +156,7 @@ public static class Compression
                 Lz4Framing.Compress(level, input, output);
                 break;
             case CompressionCodec.Zstd:
-                using (var compressor = new Compressor(level))
-                {
-                    output.Advance(compressor.Wrap(input, output.Free(Compressor.GetCompressBound(input.Length))));
-                }
+                CompressZstd(level, input, output);
                 break;
             default:
                 throw new ArgumentOutOfRangeException(nameof(codec));
@@ -169,7 +167,6 @@ public static class Compression
     {
         // The codec's assembly could not be loaded.
         FileNotFoundException or FileLoadException => false,
-        ZstdException zstd => zstd.Code != ZSTD_ErrorCode.ZSTD_error_memory_allocation,
         _ => error is InvalidDataException or ArgumentException or IOException or InvalidOperationException,
     };
 
@@ -184,46 +181,47 @@ public static class Compression
         return "";
     }
 
-    private static unsafe string DecompressGzip(ReadOnlySpan<byte> input, PooledBytes output, int maxOutputBytes)
+    private static string DecompressGzip(ReadOnlySpan<byte> input, PooledBytes output, int maxOutputBytes)
     {
-        if (input.IsEmpty)
+        using var decoder = new GZipDecoder();
+        while (true)
         {
-            return "The gzip payload is empty.";
-        }
-
-        fixed (byte* start = input)
-        {
-            using var source = new UnmanagedMemoryStream(start, input.Length);
-            using var gzip = new GZipStream(source, CompressionMode.Decompress);
-            while (true)
+            var free = output.Free(1);
+            // One byte more than the bound is asked for, to tell "exactly full" from "too large".
+            var capacity = Math.Min(free.Length - 1, maxOutputBytes - output.Length) + 1;
+            var status = decoder.Decompress(input, free[..capacity], out var consumed, out var written);
+            input = input[consumed..];
+            output.Advance(written);
+            if (output.Length > maxOutputBytes)
             {
-                var free = output.Free(1);
-                // One byte more than the bound is asked for, to tell "exactly full" from "too large".
-                var capacity = Math.Min(free.Length - 1, maxOutputBytes - output.Length) + 1;
-                var read = gzip.Read(free[..capacity]);
-                if (read == 0)
-                {
-                    return "";
-                }
+                throw new PayloadTooLargeException(maxOutputBytes);
+            }
 
-                output.Advance(read);
-                if (output.Length > maxOutputBytes)
-                {
-                    throw new PayloadTooLargeException(maxOutputBytes);
-                }
+            switch (status)
+            {
+                case OperationStatus.InvalidData:
+                    return "The gzip payload is damaged.";
+                case OperationStatus.NeedMoreData when written < capacity:
+                    return "The gzip payload is cut off.";
+                case OperationStatus.Done when input.StartsWith(GzipMagic):
+                    decoder.Reset();
+                    break;
+                case OperationStatus.Done:
+                    // Java too reads concatenated members, and ignores other bytes after the last.
+                    return "";
             }
         }
     }
 
     private static void CompressGzip(int level, ReadOnlySpan<byte> input, PooledBytes output)
     {
-        using var compressed = new MemoryStream(input.Length / 2);
-        using (var gzip =
-            new GZipStream(compressed, new ZLibCompressionOptions { CompressionLevel = level }, leaveOpen: true))
+        var free = output.Free((int)GZipEncoder.GetMaxCompressedLength(input.Length));
+        if (!GZipEncoder.TryCompress(input, free, out var written, level))
         {
-            gzip.Write(input);
+            throw new InvalidOperationException($"gzip has failed to compress {input.Length} bytes.");
         }
-        output.Append(compressed.GetBuffer().AsSpan(0, (int)compressed.Length));
+
+        output.Advance(written);
     }
 
     // Decompresses in a single call, which uses the output buffer as the window. A streaming decoder would allocate
@@ -231,23 +229,47 @@ public static class Compression
     // content size, so the call is retried with a larger buffer until the output fits.
     private static string DecompressZstd(ReadOnlySpan<byte> input, PooledBytes output, int maxOutputBytes)
     {
-        _zstdDecompressor ??= new Decompressor();
-        var decompressor = _zstdDecompressor;
-        var capacity = Math.Min(output.Capacity, maxOutputBytes);
-        while (true)
+        if (input.IsEmpty)
         {
-            if (decompressor.TryUnwrap(input, output.Free(capacity)[..capacity], out var written))
+            return "";
+        }
+
+        if (!ZstandardDecoder.TryGetMaxDecompressedLength(input, out var maxContentBytes))
+        {
+            return "The zstd payload is cut off, or its frames are damaged.";
+        }
+
+        var capacity = Math.Min(output.Capacity, maxOutputBytes);
+        int written;
+        while (!ZstandardDecoder.TryDecompress(input, output.Free(capacity)[..capacity], out written))
+        {
+            if (capacity >= maxContentBytes)
             {
-                output.Advance(written);
-                return "";
+                return "The zstd payload is damaged.";
             }
+
             if (capacity >= maxOutputBytes)
             {
                 throw new PayloadTooLargeException(maxOutputBytes);
             }
 
-            capacity = (int)Math.Min((long)capacity * 4, maxOutputBytes);
+            capacity = (int)Math.Min(Math.Min(capacity * 4L, maxContentBytes), maxOutputBytes);
         }
+
+        output.Advance(written);
+        return "";
+    }
+
+    private static void CompressZstd(int level, ReadOnlySpan<byte> input, PooledBytes output)
+    {
+        var quality = Math.Clamp(level, ZstandardCompressionOptions.MinQuality, ZstandardCompressionOptions.MaxQuality);
+        var free = output.Free((int)ZstandardEncoder.GetMaxCompressedLength(input.Length));
+        if (!ZstandardEncoder.TryCompress(input, free, out var written, quality, AutomaticZstdWindow))
+        {
+            throw new InvalidOperationException($"zstd has failed to compress {input.Length} bytes.");
+        }
+
+        output.Advance(written);
     }
 }
 

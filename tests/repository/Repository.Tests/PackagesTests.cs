@@ -71,8 +71,7 @@ public sealed partial class PackagesTests : IDisposable
         Assert.Equal(
             [
                 "Akka", "Akka.Remote", "Duende.IdentityModel", "Google.Protobuf", "K4os.Compression.LZ4.Streams",
-                "Microsoft.Extensions.Logging", "Milena.OAuth", "Milena.Platform", "Snappier",
-                "System.IO.Hashing", "ZstdSharp.Port"
+                "Microsoft.Extensions.Logging", "Milena.OAuth", "Milena.Platform", "Snappier", "System.IO.Hashing"
             ],
             DependenciesOf(files["Milena.Client"]).Order(StringComparer.Ordinal));
         Assert.Equal(

@@ -22,7 +22,6 @@ internal sealed partial class DescriptorGuard : IDescriptorOwner, IDisposable
             "K4os.Compression.LZ4",
             "K4os.Hash.xxHash",
             "Snappier",
-            "ZstdSharp",
             "System.Runtime.CompilerServices.Unsafe",
         ];
 
@@ -74,7 +73,7 @@ internal sealed partial class DescriptorGuard : IDescriptorOwner, IDisposable
             Assembly.Load(name);
         }
 
-        // Compress one byte to load gzip's native library as well.
+        // Compress one byte to load the native library of gzip and Zstandard as well.
         using var compressed = new PooledBytes(capacity: 32);
         Compression.Compress(CompressionCodec.Gzip, level: 1, [0], compressed);
     }

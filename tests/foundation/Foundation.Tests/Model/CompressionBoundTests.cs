@@ -61,6 +61,16 @@ public sealed class CompressionBoundTests
         Decode(codec, Enumerable.Repeat((byte)0xFF, 100).ToArray());
     }
 
+    /// <remarks>A frame of one byte that asks for a window of 1 GiB, as a hostile client may write it.</remarks>
+    [Fact]
+    public void The_window_that_a_zstd_frame_asks_for_is_not_needed()
+    {
+        byte[] frame = [0x28, 0xB5, 0x2F, 0xFD, 0, 0xA0, 0x0B, 0, 0, 65];
+        Assert.True(Compression.TryDecompress(CompressionCodec.Zstd, frame, 100, out var output, out var error), error);
+        using var unpacked = output!;
+        Assert.Equal([65], unpacked.Span.ToArray());
+    }
+
     [Fact]
     public void A_buffer_of_a_very_large_batch_is_not_kept_for_the_next_one()
     {

@@ -1,7 +1,7 @@
+using System.IO.Compression;
 using System.IO.Hashing;
 using System.Runtime.CompilerServices;
 using System.Text;
-using ZstdSharp;
 
 namespace Milena.Connectors.MySql;
 
@@ -237,10 +237,10 @@ internal static class LogReader
             }
         }
 
-        var input = new MemoryStream(reader.Remaining.ToArray());
+        var input = new ReadOnlyMemoryStream(reader.Remaining);
         using Stream stream = compression switch
         {
-            Zstandard => new DecompressionStream(input),
+            Zstandard => new ZstandardStream(input, CompressionMode.Decompress),
             None => input,
             _ => throw new InvalidDataException(
                 $"The transaction before {payload.End} has the unknown compression {compression}."),
