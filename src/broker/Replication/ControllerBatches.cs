@@ -129,8 +129,7 @@ internal abstract class ControllerBatches<T>(
             return maxBackoff > LongOutageBackoff ? maxBackoff : LongOutageBackoff;
         }
 
-        var doubled = MinBackoff * Math.Pow(2, earlierFailures);
-        return doubled < maxBackoff ? doubled : maxBackoff;
+        return new Backoff(MinBackoff, maxBackoff).GetDelay(earlierFailures + 1);
     }
 
     private Dictionary<ReplicaId, T>? GetNextBatchOrStopSending()

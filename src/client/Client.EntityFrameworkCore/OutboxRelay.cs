@@ -22,8 +22,7 @@ internal sealed partial class OutboxRelay<TContext>(IServiceProvider services, C
     where TContext : DbContext
 {
     private const int MaxRowsPerRound = 256;
-    private const int FirstRetryMs = 1_000;
-    private const int MaxRetryMs = 30_000;
+    private static readonly Backoff RetryBackoff = new(TimeSpan.FromSeconds(1), TimeSpan.FromSeconds(30));
 
     private readonly OutboxOptions _options = services.GetRequiredService<IOptions<OutboxOptions>>().Value;
     private readonly MilenaClient _client = commits.Client;
@@ -93,7 +92,7 @@ internal sealed partial class OutboxRelay<TContext>(IServiceProvider services, C
         var nowMs = database.NowMs();
         // Ignore retry times beyond the maximum backoff. They were written by an instance whose clock is ahead, and
         // could block rows indefinitely.
-        var latestMs = nowMs + MaxRetryMs;
+        var latestMs = nowMs + (long)RetryBackoff.Max.TotalMilliseconds;
         var rowsInBackoff = table.Where(row => row.RetryAtMs > nowMs && row.RetryAtMs <= latestMs);
         var sendableRows = table.Where(row => !rowsInBackoff.Any(failed => failed.Lane == row.Lane)
             && !rowsInBackoff.Any(failed => failed.HoldsTopic && failed.Topic == row.Topic));
@@ -179,7 +178,7 @@ internal sealed partial class OutboxRelay<TContext>(IServiceProvider services, C
         var ids = rows.ConvertAll(row => row.Id);
         var failures = rows[0].Failures + 1;
         var reason = error.Message.Truncate(Outbox.MaxErrorCharacters);
-        var waitMs = (long)Math.Min(FirstRetryMs * Math.Pow(2, failures - 1), MaxRetryMs);
+        var waitMs = (long)RetryBackoff.GetDelay(failures).TotalMilliseconds;
         var retryAtMs = database.NowMs() + waitMs;
         NotSent(_logger, ids.Min(), ids.Count - 1, rows[0].Topic, waitMs, holdsTopic ? "topic" : "key", reason);
         await database.Table<OutboxRecord>().Where(row => ids.Contains(row.Id)).ExecuteUpdateAsync(set => set

@@ -18,7 +18,6 @@ internal sealed partial class FailedRecords(
     TimeProvider time,
     ILogger logger)
 {
-    private const int MaxBackoffDoublings = 20;
     private const string RetryPrefix = ForwardedHeaders.RetryPrefix;
     private const string Tombstone = "tombstone";
 
@@ -93,8 +92,7 @@ internal sealed partial class FailedRecords(
             return;
         }
 
-        var wait = options.RetryBackoff * Math.Pow(2, Math.Min(record.FailedAttempts - 1, MaxBackoffDoublings));
-        record.Wait = wait < options.RetryBackoffMax ? wait : options.RetryBackoffMax;
+        record.Wait = new Backoff(options.RetryBackoff, options.RetryBackoffMax).GetDelay(record.FailedAttempts);
         Failed(logger, original.TopicPartition, original.Offset, attempts, record.Wait, error);
         ConsumerMetrics.CountOutcome(group, original.Topic, "repeated");
     }

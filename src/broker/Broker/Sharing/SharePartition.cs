@@ -1,5 +1,6 @@
 using Milena.Coordinators.Share;
 using Milena.Model;
+using Milena.Platform;
 
 namespace Milena.Broker.Sharing;
 
@@ -9,8 +10,6 @@ namespace Milena.Broker.Sharing;
 /// <param name="LockMs">The acquisition lock duration: the time that a consumer has to acknowledge a record.</param>
 public sealed record ShareLimits(int MaxRecordLocks, int MaxDeliveries, int LockMs)
 {
-    private const int MaxBackoffDoublings = 30;
-
     /// <summary>
     /// How long a record is held back after its first release. The time doubles with each further release; 0 disables
     /// the backoff.
@@ -28,9 +27,9 @@ public sealed record ShareLimits(int MaxRecordLocks, int MaxDeliveries, int Lock
     /// <summary>How long a record is held back after this many deliveries.</summary>
     public long GetBackoffMs(short deliveries)
     {
-        var doublings = Math.Clamp(deliveries - 1, 0, MaxBackoffDoublings);
-        var maxBackoffMs = Math.Max(ReleaseBackoffMs, MaxReleaseBackoffMs);
-        return Math.Min((long)ReleaseBackoffMs << doublings, maxBackoffMs);
+        var first = TimeSpan.FromMilliseconds(ReleaseBackoffMs);
+        var max = TimeSpan.FromMilliseconds(Math.Max(ReleaseBackoffMs, MaxReleaseBackoffMs));
+        return (long)new Backoff(first, max).GetDelay(deliveries).TotalMilliseconds;
     }
 }
 

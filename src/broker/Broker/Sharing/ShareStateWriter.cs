@@ -1,5 +1,6 @@
 using Milena.Coordinators.Share;
 using Milena.Model;
+using Milena.Platform;
 using Milena.Protocol;
 
 namespace Milena.Broker.Sharing;
@@ -13,8 +14,7 @@ namespace Milena.Broker.Sharing;
 internal sealed class ShareStateWriter(
     SharedPartition owner, ShareStates states, TimeProvider time, Func<Task<ShareChange?>> take)
 {
-    private static readonly TimeSpan MinBackoff = TimeSpan.FromMilliseconds(10);
-    private static readonly TimeSpan MaxBackoff = TimeSpan.FromMilliseconds(500);
+    private static readonly Backoff RetryBackoff = new(TimeSpan.FromMilliseconds(10), TimeSpan.FromMilliseconds(500));
 
     /// <summary>
     /// How long transient errors are retried. It is enough for a coordinator failover, and clients would not wait
@@ -184,8 +184,7 @@ internal sealed class ShareStateWriter(
         where TResponse : class, IResponseMessage
     {
         var started = time.GetTimestamp();
-        var backoff = MinBackoff;
-        while (true)
+        for (var attempt = 1L; ; attempt++)
         {
             var result = await states.RequestAsync(owner.Id, request, CancellationToken.None);
             var error = result.Response is TResponse response ? errorOf(response) : result.Error;
@@ -204,8 +203,7 @@ internal sealed class ShareStateWriter(
                 return ErrorCode.CoordinatorNotAvailable;
             }
 
-            await Task.Delay(backoff, time);
-            backoff = backoff * 2 < MaxBackoff ? backoff * 2 : MaxBackoff;
+            await Task.Delay(RetryBackoff.GetDelay(attempt), time);
         }
     }
 }

@@ -2,6 +2,7 @@ using Microsoft.Extensions.Logging;
 using Milena.Coordinators.Runtime;
 using Milena.Metadata.Image;
 using Milena.Model;
+using Milena.Platform;
 using Milena.Protocol;
 
 namespace Milena.Coordinators.Transactions;
@@ -31,8 +32,7 @@ public sealed partial class MarkerDelivery(
     private const int MaxRequests = 4;
 
     private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(10);
-    private static readonly TimeSpan MinBackoff = TimeSpan.FromMilliseconds(20);
-    private static readonly TimeSpan MaxBackoff = TimeSpan.FromSeconds(1);
+    private static readonly Backoff RetryBackoff = new(TimeSpan.FromMilliseconds(20), TimeSpan.FromSeconds(1));
 
     /// <summary>
     /// Retries are logged as warnings only after this time, since leader changes cause brief retries.
@@ -69,8 +69,7 @@ public sealed partial class MarkerDelivery(
         var markers = (WriteMarkers)call;
         var remaining = markers.Partitions.ToHashSet();
         var startedAt = time.GetTimestamp();
-        var backoff = MinBackoff;
-        while (true)
+        for (var attempt = 1L; ; attempt++)
         {
             var image = metadata.Current;
             // A deleted topic needs no marker.
@@ -93,8 +92,7 @@ public sealed partial class MarkerDelivery(
                 undelivered.Count,
                 undelivered[0].Partition,
                 undelivered[0].Reason);
-            await Task.Delay(backoff, time, dropped).ConfigureAwait(false);
-            backoff = backoff * 2 < MaxBackoff ? backoff * 2 : MaxBackoff;
+            await Task.Delay(RetryBackoff.GetDelay(attempt), time, dropped).ConfigureAwait(false);
         }
     }
 

@@ -27,7 +27,7 @@ public sealed partial class BrokerLifecycle : IAsyncDisposable
     private static readonly TimeSpan RetryBackoff = TimeSpan.FromMilliseconds(100);
 
     /// <summary>The first pause is short, because a sole node elects itself within milliseconds.</summary>
-    private static readonly TimeSpan MinBackoff = TimeSpan.FromMilliseconds(5);
+    private static readonly Backoff RegistrationBackoff = new(TimeSpan.FromMilliseconds(5), RetryBackoff);
     private static readonly Task Never = new TaskCompletionSource().Task;
 
     private readonly int _brokerId;
@@ -99,8 +99,7 @@ public sealed partial class BrokerLifecycle : IAsyncDisposable
     /// <exception cref="StartupException">The controller refuses this broker for a permanent reason.</exception>
     public async Task RegisterAsync(BrokerRegistrationRequest request, CancellationToken cancel)
     {
-        var backoff = MinBackoff;
-        while (true)
+        for (var attempt = 1L; ; attempt++)
         {
             if (await TryRequestAsync<BrokerRegistrationResponse>(request) is { } response)
             {
@@ -120,8 +119,7 @@ public sealed partial class BrokerLifecycle : IAsyncDisposable
                 }
             }
 
-            await Task.Delay(backoff, _time, cancel);
-            backoff = backoff * 2 < RetryBackoff ? backoff * 2 : RetryBackoff;
+            await Task.Delay(RegistrationBackoff.GetDelay(attempt), _time, cancel);
         }
     }
 

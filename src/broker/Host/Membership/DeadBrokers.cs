@@ -3,6 +3,7 @@ using Akka.Actor;
 using Akka.Cluster;
 using Akka.Event;
 using Milena.Metadata.Image;
+using Milena.Platform;
 
 namespace Milena.Host.Membership;
 
@@ -23,8 +24,7 @@ internal sealed class DeadBrokers(
     private static readonly TimeSpan ProbeAgainAfter = TimeSpan.FromSeconds(5);
     private static readonly TimeSpan ProbeTimeout = TimeSpan.FromSeconds(1);
 
-    /// <summary>The pause after the first probe. It doubles after each further probe.</summary>
-    private static readonly TimeSpan FirstPause = TimeSpan.FromMilliseconds(8);
+    private static readonly Backoff ProbeBackoff = new(TimeSpan.FromMilliseconds(8), ProbeTimeout);
 
     /// <summary>
     /// Several probes are needed: the system closes a dying process's sockets one by one, so it may still listen after
@@ -53,7 +53,6 @@ internal sealed class DeadBrokers(
     /// </summary>
     public static async Task<bool> IsConnectionRefusedAsync(Address address, TimeProvider time)
     {
-        var pause = FirstPause;
         for (var probe = 1; probe < MaxProbes; probe++)
         {
             if (await IsConnectionRefusedNowAsync(address, time))
@@ -61,8 +60,7 @@ internal sealed class DeadBrokers(
                 return true;
             }
 
-            await Task.Delay(pause, time);
-            pause *= 2;
+            await Task.Delay(ProbeBackoff.GetDelay(probe), time);
         }
 
         return await IsConnectionRefusedNowAsync(address, time);

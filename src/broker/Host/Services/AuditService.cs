@@ -29,8 +29,7 @@ internal sealed class AuditService(
     private const int MaxReplicas = 3;
 
     private static readonly TimeSpan Retention = TimeSpan.FromDays(90);
-    private static readonly TimeSpan MinBackoff = TimeSpan.FromSeconds(1);
-    private static readonly TimeSpan MaxBackoff = TimeSpan.FromMinutes(1);
+    private static readonly Backoff RetryBackoff = new(TimeSpan.FromSeconds(1), TimeSpan.FromMinutes(1));
 
     /// <summary>How long a stopping node keeps trying to write the spooled events.</summary>
     private static readonly TimeSpan StopTimeout = TimeSpan.FromSeconds(5);
@@ -81,7 +80,7 @@ internal sealed class AuditService(
         await spool.LoadAsync();
         _windowTimer = time.CreateTimer(_ => trail.EndWindow(), state: null, AuditTrail.Window, AuditTrail.Window);
         var supervisor = SupervisedLoop.Restarts((error, _) => ReportFailure(error))
-            .WithBackoff(MinBackoff, MaxBackoff, time);
+            .WithBackoff(RetryBackoff.First, RetryBackoff.Max, time);
         _storing = supervisor.Start(spool.StoreEventsAsync, _stopping.Token);
         _writing = supervisor.Start(() => RunWriteLoopAsync(spool), _killed.Token);
     }
@@ -119,7 +118,7 @@ internal sealed class AuditService(
         var producer = client.CreateProducer(
             new ProducerOptions { Idempotent = false, MaxInFlight = 1, DeliveryTimeout = TimeSpan.FromSeconds(30) });
         var topicExists = false;
-        var backoff = MinBackoff;
+        var failures = 0L;
         try
         {
             while (await spool.WaitForEventsAsync(_killed.Token))
@@ -133,15 +132,15 @@ internal sealed class AuditService(
                     }
 
                     await WriteOldestEventsAsync(spool, producer);
-                    backoff = MinBackoff;
+                    failures = 0;
                 }
                 catch (ClientException e)
                 {
                     // The topic may have been deleted.
                     topicExists = false;
                     ReportFailure(e);
-                    await WaitBeforeRetryAsync(backoff);
-                    backoff = backoff * 2 < MaxBackoff ? backoff * 2 : MaxBackoff;
+                    failures++;
+                    await WaitBeforeRetryAsync(RetryBackoff.GetDelay(failures));
                 }
             }
         }
@@ -162,7 +161,7 @@ internal sealed class AuditService(
     /// <summary>Logs at most once a minute.</summary>
     private void ReportFailure(Exception error)
     {
-        if (_failureReportedAt is not { } reportedAt || time.GetElapsedTime(reportedAt) >= MaxBackoff)
+        if (_failureReportedAt is not { } reportedAt || time.GetElapsedTime(reportedAt) >= RetryBackoff.Max)
         {
             _failureReportedAt = time.GetTimestamp();
             NodeLog.AuditWaits(log, trail.Topic, error.Message);

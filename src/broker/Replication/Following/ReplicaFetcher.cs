@@ -30,8 +30,6 @@ internal sealed class ReplicaFetcher
     /// <summary>The first Fetch version that carries the follower's broker epoch.</summary>
     private const short MinFetchVersion = 15;
 
-    private const int MaxBackoffDoublings = 16;
-
     private readonly FetcherContext _context;
     private readonly FollowedPartitions _partitions;
     private readonly CancellationTokenSource _stopped = new();
@@ -261,11 +259,8 @@ internal sealed class ReplicaFetcher
         }
     }
 
-    private TimeSpan ComputeBackoff(int failures)
-    {
-        var pause = MinBackoff * Math.Pow(2, Math.Min(failures - 1, MaxBackoffDoublings));
-        return pause < _context.Settings.BackOff ? pause : _context.Settings.BackOff;
-    }
+    private TimeSpan ComputeBackoff(int failures) =>
+        new Backoff(MinBackoff, _context.Settings.BackOff).GetDelay(failures);
 
     private async Task ProcessFetchResponseAsync(FetchResponse response, ILeaderConnection connection)
     {

@@ -1,6 +1,7 @@
 using Akka.Actor;
 using Akka.Event;
 using Milena.Metadata.Image;
+using Milena.Platform;
 using Milena.Storage;
 using static Milena.Replication.ReplicaActor;
 
@@ -35,10 +36,9 @@ internal sealed class RepairScheduler(
     /// <remarks>A large broker loads its logs for minutes, and may have the only copy of some records.</remarks>
     private const long MaxStartWaitMs = 600_000;
 
-    private const long FirstBackoffMs = 50;
-    private const long MaxTakeoverBackoffMs = 500;
-    private const long MaxRepairBackoffMs = 30_000;
-    private const int MaxBackoffDoublings = 16;
+    private static readonly Backoff TakeoverBackoff =
+        new(TimeSpan.FromMilliseconds(50), TimeSpan.FromMilliseconds(500));
+    private static readonly Backoff RepairBackoff = new(TimeSpan.FromMilliseconds(50), TimeSpan.FromSeconds(30));
 
     /// <summary>
     /// After this many failed attempts a damaged follower resumes fetching. The damaged range may exist on no replica,
@@ -325,9 +325,7 @@ internal sealed class RepairScheduler(
 
     private void ScheduleRetry()
     {
-        var maxBackoffMs = PendingTakeover is null ? MaxRepairBackoffMs : MaxTakeoverBackoffMs;
-        var doublings = Math.Min(_failedAttempts - 1, MaxBackoffDoublings);
-        var backoffMs = Math.Min(FirstBackoffMs << doublings, maxBackoffMs);
-        timers.StartSingleTimer(RepairDue.Instance, RepairDue.Instance, TimeSpan.FromMilliseconds(backoffMs));
+        var backoff = PendingTakeover is null ? RepairBackoff : TakeoverBackoff;
+        timers.StartSingleTimer(RepairDue.Instance, RepairDue.Instance, backoff.GetDelay(_failedAttempts));
     }
 }

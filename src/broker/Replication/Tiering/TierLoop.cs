@@ -15,7 +15,7 @@ internal sealed class TierLoop<T>(
     where T : notnull
 {
     private static readonly TimeSpan PauseAfterFailure = TimeSpan.FromSeconds(1);
-    private static readonly TimeSpan MaxBackoff = TimeSpan.FromMinutes(1);
+    private static readonly Backoff ItemBackoff = new(PauseAfterFailure, TimeSpan.FromMinutes(1));
 
     /// <summary>
     /// Items that failed although the store responds, such as a copy that cannot be read back. They are retried with
@@ -27,7 +27,7 @@ internal sealed class TierLoop<T>(
     /// <summary>Whether the current failure has been logged.</summary>
     private volatile bool _isReported;
 
-    private readonly record struct Failure(long At, TimeSpan Pause);
+    private readonly record struct Failure(long At, long Count);
 
     /// <summary>Starts the next round now.</summary>
     public void WakeUp()
@@ -141,13 +141,8 @@ internal sealed class TierLoop<T>(
 
     private void BackOffItem(T item)
     {
-        var pause = _failures.TryGetValue(item, out var last) ? last.Pause * 2 : PauseAfterFailure;
-        if (pause > MaxBackoff)
-        {
-            pause = MaxBackoff;
-        }
-
-        _failures[item] = new Failure(time.GetTimestamp(), pause);
+        var count = _failures.GetValueOrDefault(item).Count + 1;
+        _failures[item] = new Failure(time.GetTimestamp(), count);
     }
 
     private async Task<bool> IsStoreAvailableAsync(CancellationToken stopped)
@@ -167,7 +162,8 @@ internal sealed class TierLoop<T>(
     private async Task PauseAsync(TimeSpan pause, CancellationToken stopped) =>
         await Task.Delay(pause, time, stopped).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
 
-    private TimeSpan GetRemainingBackoff(Failure failure) => failure.Pause - time.GetElapsedTime(failure.At);
+    private TimeSpan GetRemainingBackoff(Failure failure) =>
+        ItemBackoff.GetDelay(failure.Count) - time.GetElapsedTime(failure.At);
 
     private void LogFailure(string what, Exception error)
     {

@@ -1,6 +1,7 @@
 using System.Collections.Concurrent;
 using Microsoft.Extensions.Logging;
 using Milena.Model;
+using Milena.Platform;
 using Milena.Protocol;
 using Milena.Wire;
 
@@ -70,7 +71,8 @@ internal sealed partial class ClusterLink(
     /// <summary>False if the transport belongs to another link, which disposes it.</summary>
     private bool OwnsTransport { get; init; } = true;
 
-    public Backoff Backoff { get; } = new(options);
+    public Backoff Backoff { get; } =
+        new(options.RetryBackoff, options.RetryBackoffMax) { Jitter = 0.2, Time = options.Time };
 
     public Outages Outages =>
         LazyInitializer.EnsureInitialized(

@@ -15,8 +15,7 @@ internal sealed partial class SharedPackages(
 {
     private const int MaxProblemLength = 1000;
 
-    private static readonly TimeSpan MinRetryPause = TimeSpan.FromSeconds(5);
-    private static readonly TimeSpan MaxRetryPause = TimeSpan.FromMinutes(10);
+    private static readonly Backoff RetryBackoff = new(TimeSpan.FromSeconds(5), TimeSpan.FromMinutes(10));
 
     /// <summary>How often an idle node checks whether the list topic has been deleted.</summary>
     private static readonly TimeSpan CheckInterval = TimeSpan.FromMinutes(1);
@@ -112,7 +111,7 @@ internal sealed partial class SharedPackages(
             await log.CatchUpAsync(pastOpenTransactions: false, Stopping);
             _log = log;
             PackageList? appliedList = null;
-            var pause = MinRetryPause;
+            var attempts = 0L;
             var triedAt = 0L;
             var isInSync = true;
             var hadForeignList = false;
@@ -120,10 +119,11 @@ internal sealed partial class SharedPackages(
             {
                 var list = GetEffectiveList(log);
                 var isNew = list.Offset != appliedList?.Offset;
-                var isRetryDue = !isInSync && TimeProvider.System.GetElapsedTime(triedAt) >= pause;
+                var isRetryDue = !isInSync
+                    && TimeProvider.System.GetElapsedTime(triedAt) >= RetryBackoff.GetDelay(attempts);
                 if (isNew || isRetryDue)
                 {
-                    pause = isNew ? MinRetryPause : TimeSpan.FromTicks(Math.Min(2 * pause.Ticks, MaxRetryPause.Ticks));
+                    attempts = isNew ? 1 : attempts + 1;
                     isInSync = await ApplyListAsync(log, list);
                     appliedList = list;
                     triedAt = TimeProvider.System.GetTimestamp();
@@ -138,7 +138,7 @@ internal sealed partial class SharedPackages(
                 }
 
                 hadForeignList = log.HasForeignList;
-                await WaitForRecordsAsync(log, isInSync ? CheckInterval : MinRetryPause);
+                await WaitForRecordsAsync(log, isInSync ? CheckInterval : RetryBackoff.First);
             }
         }
         finally

@@ -51,7 +51,7 @@ internal sealed partial class ErrorPolicy
     private readonly TaskRunner _task;
     private readonly TimeProvider _time;
     private readonly TimeSpan _retryTimeout;
-    private readonly TimeSpan _maxPause;
+    private readonly Backoff _backoff;
     private readonly bool _isLogging;
     private readonly bool _isLoggingRecords;
 
@@ -61,7 +61,7 @@ internal sealed partial class ErrorPolicy
         _task = task;
         _time = task.Setup.Parts.Time;
         _retryTimeout = config.GetMs("errors.retry.timeout");
-        _maxPause = config.GetMs("errors.retry.delay.max.ms");
+        _backoff = new Backoff(MinBackoff, config.GetMs("errors.retry.delay.max.ms"));
         _isLogging = config.GetBoolean("errors.log.enable");
         _isLoggingRecords = config.GetBoolean("errors.log.include.messages");
         IsTolerant = config.GetString(ConnectorSettings.Tolerance).Equals("all", StringComparison.OrdinalIgnoreCase);
@@ -77,9 +77,8 @@ internal sealed partial class ErrorPolicy
     /// <param name="failures">The number of consecutive failures, 1 or more.</param>
     public TimeSpan GetRetryDelay(int failures, RetriableException failure)
     {
-        var backoffTicks = (long)Math.Min(_maxPause.Ticks, MinBackoff.Ticks * Math.Pow(2, failures - 1));
         var requestedTicks = Math.Min(failure.RetryAfter.Ticks, MaxRetryAfter.Ticks);
-        return TimeSpan.FromTicks(Math.Max(backoffTicks, requestedTicks));
+        return TimeSpan.FromTicks(Math.Max(_backoff.GetDelay(failures).Ticks, requestedTicks));
     }
 
     /// <summary>

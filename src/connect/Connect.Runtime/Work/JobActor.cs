@@ -250,9 +250,8 @@ internal sealed partial class JobActor : ReceiveActor
             ConnectMetrics.CountStartResult(_id, hasFailed: true);
         }
 
-        var backoffTicks = _options.MinRestartPause.Ticks * Math.Pow(2, _failureCount);
-        var pause = TimeSpan.FromTicks((long)Math.Min(_options.MaxRestartPause.Ticks, backoffTicks));
         _failureCount++;
+        var pause = new Backoff(_options.MinRestartPause, _options.MaxRestartPause).GetDelay(_failureCount);
 
         Failed(_logger, cause, _id, pause);
         var trace = cause.ToString();

@@ -23,8 +23,7 @@ internal sealed partial class RegistryLog : IAsyncDisposable
     /// <summary>How often the registry checks its topic when there are no requests.</summary>
     private static readonly TimeSpan WatchInterval = TimeSpan.FromSeconds(10);
 
-    private static readonly TimeSpan MinRetryBackoff = TimeSpan.FromMilliseconds(50);
-    private static readonly TimeSpan MaxRetryBackoff = TimeSpan.FromSeconds(5);
+    private static readonly Backoff RetryBackoff = new(TimeSpan.FromMilliseconds(100), TimeSpan.FromSeconds(5));
 
     /// <summary>The longest wait after losing a write race, multiplied by the number of races lost in a row.</summary>
     private const int MaxWaitAfterRaceMs = 5;
@@ -461,21 +460,22 @@ internal sealed partial class RegistryLog : IAsyncDisposable
     /// </summary>
     private async Task WatchTopicAsync()
     {
-        var backoff = MinRetryBackoff;
+        var failures = 0L;
         while (true)
         {
             _watchWakeUp = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
+            var backoff = RetryBackoff.GetDelay(failures + 1);
             var isHealthy = await TryCatchUpAsync(_createsTopic, backoff);
             if (isHealthy)
             {
                 _createsTopic = false;
-                backoff = MinRetryBackoff;
+                failures = 0;
                 var nextCheck = Task.Delay(WatchInterval, _options.Time, _stopping.Token);
                 await Task.WhenAny(nextCheck, _watchWakeUp.Task, _source.Reader?.Ended ?? nextCheck);
             }
             else
             {
-                backoff = backoff * 2 < MaxRetryBackoff ? backoff * 2 : MaxRetryBackoff;
+                failures++;
                 await Task.WhenAny(Task.Delay(backoff, _stopping.Token), _watchWakeUp.Task);
             }
 

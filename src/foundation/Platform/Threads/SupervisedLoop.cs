@@ -30,9 +30,7 @@ internal sealed record SupervisedLoop
 
     private Action<Exception>? NotifyOwner { get; init; }
 
-    private TimeSpan MinBackoff { get; init; } = TimeSpan.FromMilliseconds(100);
-
-    private TimeSpan MaxBackoff { get; init; } = TimeSpan.FromSeconds(10);
+    private Backoff Backoff { get; init; } = new(TimeSpan.FromMilliseconds(100), TimeSpan.FromSeconds(10));
 
     private TimeProvider Time { get; init; } = TimeProvider.System;
 
@@ -56,7 +54,7 @@ internal sealed record SupervisedLoop
     /// after a run that lasts more than twice <paramref name="longest"/>.
     /// </summary>
     public SupervisedLoop WithBackoff(TimeSpan first, TimeSpan longest, TimeProvider? time = null) =>
-        this with { MinBackoff = first, MaxBackoff = longest, Time = time ?? TimeProvider.System };
+        this with { Backoff = new Backoff(first, longest), Time = time ?? TimeProvider.System };
 
     /// <summary>Starts each run of an asynchronous body on this scheduler instead of the thread pool.</summary>
     public SupervisedLoop On(TaskScheduler scheduler) => this with { Scheduler = scheduler };
@@ -69,7 +67,7 @@ internal sealed record SupervisedLoop
     /// <summary>As <see cref="Start"/>, but the body runs on the caller's thread until it first waits.</summary>
     public async Task RunAsync(Func<Task> body, CancellationToken stopping)
     {
-        var pause = TimeSpan.Zero;
+        var failures = 0L;
         do
         {
             var startedAt = Time.GetTimestamp();
@@ -80,13 +78,14 @@ internal sealed record SupervisedLoop
             }
             catch (Exception e)
             {
-                if (!TryPrepareRestart(e, startedAt, ref pause, stopping))
+                if (!TryPrepareRestart(e, startedAt, ref failures, stopping))
                 {
                     return;
                 }
             }
 
-            await Task.Delay(pause, Time, stopping).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            await Task.Delay(Backoff.GetDelay(failures), Time, stopping)
+                .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         }
         while (!stopping.IsCancellationRequested);
     }
@@ -110,13 +109,13 @@ internal sealed record SupervisedLoop
         catch (OutOfMemoryException noThread) when (!IsFatal(noThread))
         {
             // .NET reports a failure to start a thread as out of memory.
-            Log!(noThread, MaxBackoff);
+            Log!(noThread, Backoff.Max);
             return StartLaterAsync();
         }
 
         async Task StartLaterAsync()
         {
-            await Task.Delay(MaxBackoff, Time, stopping).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            await Task.Delay(Backoff.Max, Time, stopping).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
             if (!stopping.IsCancellationRequested)
             {
                 await StartThread(name, body, stopping, priority).ConfigureAwait(false);
@@ -136,7 +135,7 @@ internal sealed record SupervisedLoop
 
     private void Run(Action body, CancellationToken stopping)
     {
-        var pause = TimeSpan.Zero;
+        var failures = 0L;
         do
         {
             var startedAt = Time.GetTimestamp();
@@ -147,13 +146,13 @@ internal sealed record SupervisedLoop
             }
             catch (Exception e)
             {
-                if (!TryPrepareRestart(e, startedAt, ref pause, stopping))
+                if (!TryPrepareRestart(e, startedAt, ref failures, stopping))
                 {
                     return;
                 }
             }
 
-            Task.Delay(pause, Time, stopping)
+            Task.Delay(Backoff.GetDelay(failures), Time, stopping)
                 .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing)
                 .GetAwaiter()
                 .GetResult();
@@ -161,8 +160,8 @@ internal sealed record SupervisedLoop
         while (!stopping.IsCancellationRequested);
     }
 
-    /// <param name="pause">The last pause, zero before the first failure. Becomes the next one.</param>
-    private bool TryPrepareRestart(Exception error, long startedAt, ref TimeSpan pause, CancellationToken stopping)
+    /// <param name="failures">Counts the failures since the backoff was last reset.</param>
+    private bool TryPrepareRestart(Exception error, long startedAt, ref long failures, CancellationToken stopping)
     {
         if (stopping.IsCancellationRequested && error is OperationCanceledException or ObjectDisposedException)
         {
@@ -175,10 +174,11 @@ internal sealed record SupervisedLoop
             return false;
         }
 
-        pause = ComputeNextPause(pause, startedAt);
+        var resetsBackoff = Time.GetElapsedTime(startedAt) > 2 * Backoff.Max;
+        failures = resetsBackoff ? 1 : failures + 1;
         try
         {
-            Log!(error, pause);
+            Log!(error, Backoff.GetDelay(failures));
         }
         catch (Exception)
         {
@@ -187,17 +187,5 @@ internal sealed record SupervisedLoop
         }
 
         return true;
-    }
-
-    private TimeSpan ComputeNextPause(TimeSpan lastPause, long startedAt)
-    {
-        var resetsBackoff = lastPause == TimeSpan.Zero || Time.GetElapsedTime(startedAt) > 2 * MaxBackoff;
-        if (resetsBackoff)
-        {
-            return MinBackoff;
-        }
-
-        var doubled = 2 * lastPause;
-        return doubled < MaxBackoff ? doubled : MaxBackoff;
     }
 }

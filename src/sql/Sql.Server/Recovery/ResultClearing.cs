@@ -4,6 +4,8 @@ using Milena.Sql.Execution;
 using Milena.Sql.Server.Mirroring;
 using Milena.Sql.Server.Running;
 using Milena.Streams;
+using Polly;
+using Polly.Retry;
 
 namespace Milena.Sql.Server.Recovery;
 
@@ -95,21 +97,19 @@ internal sealed class ResultClearing(
         deleted.ThrowIfFailed();
     }
 
+    /// <summary>After a failure, another node has probably taken over. Growing pauses give it the time to finish.</summary>
     private async Task ClearTableInTurnAsync()
     {
-        for (var backoff = FirstFencedBackoff; ; backoff *= 2)
+        var pausesBelowMax = (int)Math.Ceiling(Math.Log2(options.MaxRetryBackoff / FirstFencedBackoff));
+        var retry = new RetryStrategyOptions
         {
-            try
-            {
-                await ClearTableAsync();
-                return;
-            }
-            catch (ClientException e) when (TransactionalCommits.IsTransient(e) && backoff < options.MaxRetryBackoff)
-            {
-                // Another node has probably taken over. The growing pause gives it the time to finish.
-                await Task.Delay(backoff, cancellation);
-            }
-        }
+            ShouldHandle = new PredicateBuilder().Handle<ClientException>(TransactionalCommits.IsTransient),
+            BackoffType = DelayBackoffType.Exponential,
+            Delay = FirstFencedBackoff,
+            MaxRetryAttempts = Math.Max(1, pausesBelowMax),
+        };
+        await new ResiliencePipelineBuilder().AddRetry(retry).Build()
+            .ExecuteAsync(async _ => await ClearTableAsync(), cancellation);
     }
 
     /// <summary>

@@ -21,8 +21,7 @@ internal sealed partial class FailureNotices(
     ILogger logger)
 {
     private static readonly TimeSpan Lifetime = TimeSpan.FromSeconds(8);
-    private static readonly TimeSpan MinDiscoveryInterval = TimeSpan.FromSeconds(5);
-    private static readonly TimeSpan MaxDiscoveryInterval = TimeSpan.FromMinutes(1);
+    private static readonly Backoff DiscoveryBackoff = new(TimeSpan.FromSeconds(5), TimeSpan.FromMinutes(1));
 
     private readonly ConcurrentDictionary<string, (Plan Query, long ReceivedAt)> _notices = [];
 
@@ -57,20 +56,20 @@ internal sealed partial class FailureNotices(
 
     private async Task FindRecipientsAsync(CancellationToken stopping)
     {
-        var interval = MinDiscoveryInterval;
+        var unchangedRounds = 0L;
         while (true)
         {
             await catalog.WhenAsync(() => catalog.Queries.Count > 0, stopping);
-            await Task.Delay(interval, stopping);
+            await DiscoveryBackoff.WaitAsync(unchangedRounds + 1, stopping);
             var members = await others.ListMembersAsync(catalog.Queries, stopping);
             if (members.Count > 0 && !members.ToHashSet().SetEquals(_recipients))
             {
                 _recipients = members;
-                interval = MinDiscoveryInterval;
+                unchangedRounds = 0;
             }
             else
             {
-                interval = TimeSpan.FromTicks(Math.Min(2 * interval.Ticks, MaxDiscoveryInterval.Ticks));
+                unchangedRounds++;
             }
         }
     }

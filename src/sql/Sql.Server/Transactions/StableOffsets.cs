@@ -1,6 +1,7 @@
 using System.Collections.Concurrent;
 using System.Diagnostics;
 using Milena.Model;
+using Milena.Platform;
 
 namespace Milena.Sql.Server.Transactions;
 
@@ -12,8 +13,7 @@ namespace Milena.Sql.Server.Transactions;
 /// <param name="markerTimeout">How long to wait for the marker of a transaction that is known to have ended.</param>
 internal sealed class StableOffsets(PartitionLogs logs, TimeSpan markerTimeout)
 {
-    private const int MaxPauseMs = 50;
-
+    private static readonly Backoff PollBackoff = new(TimeSpan.FromMilliseconds(1), TimeSpan.FromMilliseconds(50));
     private static readonly TimeSpan StallTimeout = TimeSpan.FromSeconds(3);
 
     private readonly ConcurrentDictionary<TopicPartition, (long Offset, long Since)> _stalls = [];
@@ -26,7 +26,7 @@ internal sealed class StableOffsets(PartitionLogs logs, TimeSpan markerTimeout)
     {
         var stuck = new Dictionary<TopicPartition, long>();
         var pending = ends.Keys.ToHashSet();
-        for (var pauseMs = 1; ; pauseMs = Math.Min(2 * pauseMs, MaxPauseMs))
+        for (var attempt = 1; ; attempt++)
         {
             foreach (var (partition, stable) in await logs.FetchEndsAsync(pending, isStable: true, cancellation))
             {
@@ -48,7 +48,7 @@ internal sealed class StableOffsets(PartitionLogs logs, TimeSpan markerTimeout)
                 return stuck;
             }
 
-            await Task.Delay(pauseMs, cancellation);
+            await PollBackoff.WaitAsync(attempt, cancellation);
         }
     }
 

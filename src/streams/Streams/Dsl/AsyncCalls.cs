@@ -1,3 +1,5 @@
+using Milena.Platform;
+
 namespace Milena.Streams;
 
 /// <summary>Concurrency and retry options for asynchronous steps such as <c>MapValuesAsync</c>.</summary>
@@ -36,9 +38,5 @@ public sealed record AsyncCalls
     }
 
     /// <param name="failures">How often the call has failed, 1 or more.</param>
-    internal TimeSpan GetBackOff(int failures)
-    {
-        var uncappedTicks = BackOff.Ticks * Math.Pow(2, failures - 1);
-        return TimeSpan.FromTicks((long)Math.Min(MaxBackOff.Ticks, uncappedTicks));
-    }
+    internal TimeSpan GetBackOff(int failures) => new Backoff(BackOff, MaxBackOff).GetDelay(failures);
 }

@@ -2,6 +2,7 @@ using Milena.Coordinators.Groups.Assigned;
 using Milena.Coordinators.Runtime;
 using Milena.Coordinators.Share;
 using Milena.Model;
+using Milena.Platform;
 using Milena.Protocol;
 
 namespace Milena.Coordinators.Groups.Sharing;
@@ -97,8 +98,7 @@ internal sealed class ShareWork
 /// </summary>
 public sealed class ShareStateCalls(ShareStates states, TimeProvider time) : ICoordinatorCalls
 {
-    private static readonly TimeSpan MinBackoff = TimeSpan.FromMilliseconds(20);
-    private static readonly TimeSpan MaxBackoff = TimeSpan.FromSeconds(1);
+    private static readonly Backoff RetryBackoff = new(TimeSpan.FromMilliseconds(20), TimeSpan.FromSeconds(1));
 
     /// <summary>How long temporary errors are retried. Clients wait about this long for a response.</summary>
     private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(15);
@@ -204,8 +204,7 @@ public sealed class ShareStateCalls(ShareStates states, TimeProvider time) : ICo
         where TResponse : class, IResponseMessage
     {
         var started = time.GetTimestamp();
-        var backoff = MinBackoff;
-        while (true)
+        for (var attempt = 1L; ; attempt++)
         {
             var result = await states.RequestAsync(id, request, cancellation).ConfigureAwait(false);
             var error = result.Response is TResponse response ? getError(response) : result.Error;
@@ -214,8 +213,7 @@ public sealed class ShareStateCalls(ShareStates states, TimeProvider time) : ICo
                 return error;
             }
 
-            await Task.Delay(backoff, time, cancellation).ConfigureAwait(false);
-            backoff = backoff * 2 < MaxBackoff ? backoff * 2 : MaxBackoff;
+            await Task.Delay(RetryBackoff.GetDelay(attempt), time, cancellation).ConfigureAwait(false);
         }
     }
 }

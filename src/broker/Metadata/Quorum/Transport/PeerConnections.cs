@@ -16,13 +16,13 @@ internal sealed class PeerConnections(string host, int port, StreamFactory secur
     private const int MaxIdle = 4;
     private const int MaxResponseBytes = 64 << 20;
 
-    private static readonly TimeSpan MinBackoff = TimeSpan.FromMilliseconds(25);
-    private static readonly TimeSpan MaxBackoff = TimeSpan.FromMilliseconds(400);
+    private static readonly Backoff ReconnectBackoff =
+        new(TimeSpan.FromMilliseconds(25), TimeSpan.FromMilliseconds(400));
     private static readonly TimeSpan HandshakeTimeout = TimeSpan.FromSeconds(10);
 
     private readonly ConcurrentBag<Stream> _idle = [];
     private readonly Lock _lock = new();
-    private TimeSpan _reconnectBackoff = MinBackoff;
+    private long _failedConnects;
     private long _nextConnectTimestamp;
     private int _correlation;
     private volatile bool _disposed;
@@ -106,7 +106,7 @@ internal sealed class PeerConnections(string host, int port, StreamFactory secur
             var stream = await handshake;
             lock (_lock)
             {
-                _reconnectBackoff = MinBackoff;
+                _failedConnects = 0;
             }
 
             return stream;
@@ -116,9 +116,9 @@ internal sealed class PeerConnections(string host, int port, StreamFactory secur
             socket.Dispose();
             lock (_lock)
             {
+                _failedConnects++;
                 _nextConnectTimestamp = time.GetTimestamp()
-                    + (long)(_reconnectBackoff.TotalSeconds * time.TimestampFrequency);
-                _reconnectBackoff = TimeSpan.FromTicks(Math.Min(_reconnectBackoff.Ticks * 2, MaxBackoff.Ticks));
+                    + (long)(ReconnectBackoff.GetDelay(_failedConnects).TotalSeconds * time.TimestampFrequency);
             }
 
             throw;

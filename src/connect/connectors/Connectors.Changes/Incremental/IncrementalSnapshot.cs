@@ -1,4 +1,5 @@
 using System.Runtime.CompilerServices;
+using Milena.Platform;
 
 namespace Milena.Connectors.Changes;
 
@@ -31,7 +32,7 @@ internal sealed class IncrementalSnapshot(
     private Task<IReadOnlyList<ListedTable>>? _listing;
     private long _nextListing;
     private long _nextRead;
-    private TimeSpan _retryDelay = FirstRetryDelay;
+    private long _failedReads;
     private readonly NameList _perhapsUnlogged = new();
     private readonly NameList _rewrittenTables = new();
     private Window? _window;
@@ -353,7 +354,7 @@ internal sealed class IncrementalSnapshot(
         // The server sends a query's whole result even if reading stops early. So size the next query to the number of
         // rows that fit into MaxChunkLength.
         _chunkRows = (int)Math.Clamp(MaxChunkLength * rows.Count / Math.Max(length, 1), 1, settings.ChunkRows);
-        _retryDelay = FirstRetryDelay;
+        _failedReads = 0;
         ReportCurrentTable(table);
         _window = new Window(table, new Chunk(rows), await source.FindHighWatermarkAsync(cancellation));
     }
@@ -406,10 +407,9 @@ internal sealed class IncrementalSnapshot(
                 _pendingTables = [.. _pendingTables.Skip(1), table];
             }
 
-            _nextRead = GetDeadline(_retryDelay);
+            _failedReads++;
+            _nextRead = GetDeadline(new Backoff(FirstRetryDelay, source.ListInterval).GetDelay(_failedReads));
             _nextListing = Math.Min(_nextListing, _nextRead);
-            var doubledDelay = _retryDelay * 2;
-            _retryDelay = doubledDelay < source.ListInterval ? doubledDelay : source.ListInterval;
             return false;
         }
     }

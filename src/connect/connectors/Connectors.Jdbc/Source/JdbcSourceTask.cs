@@ -1,6 +1,7 @@
 using System.Data;
 using System.Data.Common;
 using System.Text.Json;
+using Milena.Platform;
 
 namespace Milena.Connectors.Jdbc;
 
@@ -178,11 +179,9 @@ internal sealed class JdbcSourceTask(IEnumerable<DatabaseDialect> installed) : S
                 cause);
         }
 
-        var doublings = Math.Min(_consecutiveFailures - 1, 20);
-        var backoffMs = InitialBackoffMs * Math.Pow(2, doublings);
-        var pause = TimeSpan.FromMilliseconds(Math.Min(_maxBackoff.TotalMilliseconds, backoffMs));
+        var backoff = new Backoff(TimeSpan.FromMilliseconds(InitialBackoffMs), _maxBackoff);
         _context.ReportFailure("database", $"Waits for {_database.Where}: {Reasons.Describe(cause)}");
-        await Task.Delay(pause, cancellation);
+        await backoff.WaitAsync(_consecutiveFailures, cancellation);
     }
 
     private async ValueTask DisconnectAsync()

@@ -1,4 +1,5 @@
 using System.Globalization;
+using Milena.Platform;
 using MQTTnet.Packets;
 using MQTTnet.Protocol;
 
@@ -16,8 +17,7 @@ internal sealed class MqttSourceTask : SourceTask
     /// <summary>
     /// Polls are short at first, because brokers send only a few messages and then wait for their acknowledgements.
     /// </summary>
-    private static readonly TimeSpan ShortestWait = TimeSpan.FromMilliseconds(2);
-    private static readonly TimeSpan MaxWait = TimeSpan.FromMilliseconds(500);
+    private static readonly Backoff PollBackoff = new(TimeSpan.FromMilliseconds(2), TimeSpan.FromMilliseconds(500));
 
     private readonly Queue<(SourceRecord Record, IncomingMessage Message)> _inFlight = [];
     private readonly Inbox _inbox = new();
@@ -25,7 +25,7 @@ internal sealed class MqttSourceTask : SourceTask
     private Dictionary<string, object?> _offset = [];
     private IReadOnlyList<Subscription> _subscriptions = [];
     private Subscriber? _subscriber;
-    private TimeSpan _pollTimeout = ShortestWait;
+    private long _emptyPolls;
 
     public override async Task StartAsync(
         ISourceTaskContext context, ConfigValues config, CancellationToken cancellation)
@@ -62,16 +62,16 @@ internal sealed class MqttSourceTask : SourceTask
 
     public override async ValueTask<IReadOnlyList<SourceRecord>> PollAsync(CancellationToken cancellation)
     {
-        var timeout = _inFlight.Count > 0 ? _pollTimeout : MaxWait;
+        var timeout = _inFlight.Count > 0 ? PollBackoff.GetDelay(_emptyPolls + 1) : PollBackoff.Max;
         var messages = await _inbox.TakeAsync(MaxRecords, timeout, cancellation);
         if (messages.Count == 0)
         {
-            _pollTimeout = _pollTimeout * 2 < MaxWait ? _pollTimeout * 2 : MaxWait;
+            _emptyPolls++;
             await _subscriber!.ThrowIfFailedAsync();
             return [];
         }
 
-        _pollTimeout = ShortestWait;
+        _emptyPolls = 0;
         var records = new List<SourceRecord>(messages.Count);
         foreach (var message in messages)
         {

@@ -1,5 +1,6 @@
 using Microsoft.Extensions.Logging;
 using Milena.Client;
+using Milena.Platform;
 
 namespace Milena.Streams;
 
@@ -17,9 +18,11 @@ internal sealed partial class InputGate(ApplicationSetup setup, StreamTask task,
     /// <summary>An idle task asks too: its own readers may wait until its cut covers later upstream input.</summary>
     private static readonly TimeSpan MaxPause = TimeSpan.FromSeconds(1);
 
+    private static readonly Backoff RequestBackoff = new(MinPause, MaxPause);
+
     private Task<ResultCut?>? _request;
     private long _requestedAt;
-    private TimeSpan _pause = TimeSpan.Zero;
+    private long _requestsWithoutRecords;
 
     /// <summary>How many records the queues with a limit had received at the last request.</summary>
     private long _receivedCount;
@@ -81,13 +84,13 @@ internal sealed partial class InputGate(ApplicationSetup setup, StreamTask task,
         }
 
         var hasNewRecords = hasWaitingRecords && receivedCount != _receivedCount;
-        if (!hasNewRecords && setup.Options.Time.GetElapsedTime(_requestedAt) < _pause)
+        var pause = _requestsWithoutRecords == 0 ? TimeSpan.Zero : RequestBackoff.GetDelay(_requestsWithoutRecords);
+        if (!hasNewRecords && setup.Options.Time.GetElapsedTime(_requestedAt) < pause)
         {
             return;
         }
 
-        var longerPause = TimeSpan.FromTicks(Math.Clamp(2 * _pause.Ticks, MinPause.Ticks, MaxPause.Ticks));
-        _pause = hasNewRecords ? MinPause : longerPause;
+        _requestsWithoutRecords = hasNewRecords ? 1 : _requestsWithoutRecords + 1;
         _receivedCount = receivedCount;
         _requestedAt = setup.Options.Time.GetTimestamp();
         _request = FindTargetAsync([.. task.Partitions.Select(partition => partition.Topic)], cancellation);
