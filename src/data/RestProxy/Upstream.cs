@@ -168,6 +168,7 @@ internal sealed class Upstream(RestOptions options) : IAsyncDisposable
                 await producer.Value.DisposeAsync();
             }
 
+            Codecs.Dispose();
             if (ownsClient)
             {
                 await client.DisposeAsync();

@@ -1,5 +1,6 @@
 using System.Text.Json;
 using System.Text.Json.Serialization.Metadata;
+using BitFaster.Caching.Lru;
 using Microsoft.AspNetCore.Http;
 using Microsoft.Net.Http.Headers;
 
@@ -8,15 +9,15 @@ namespace Milena.Http;
 /// <summary>Reads and writes JSON bodies in the media types of an API.</summary>
 public static class JsonExchange
 {
-    private const int MaxCachedChars = 256 << 10;
-    private const int CacheEntryOverheadChars = 100;
+    private const int MaxCachedHeaders = 256;
+    private const int MaxCachedHeaderLength = 1024;
 
     /// <summary>
     /// Caches the media type chosen for each Accept header. A client repeats the same header, and parsing it costs more
     /// than serving a short request.
     /// </summary>
-    private static readonly BoundedCache<(string Accept, IReadOnlyList<string> Served), string?> MediaTypeCache =
-        new(MaxCachedChars);
+    private static readonly ConcurrentLru<(string Accept, IReadOnlyList<string> Served), string?> MediaTypeCache =
+        new(MaxCachedHeaders);
 
     /// <summary>The request's body.</summary>
     /// <exception cref="RejectedException">The body is missing, no JSON, or of another shape.</exception>
@@ -153,13 +154,9 @@ public static class JsonExchange
             return accept;
         }
 
-        if (!MediaTypeCache.TryGet((accept, mediaTypes), out var chosen))
-        {
-            chosen = ChooseMediaType(accept, mediaTypes);
-            MediaTypeCache.Add((accept, mediaTypes), chosen, CacheEntryOverheadChars + accept.Length);
-        }
-
-        return chosen;
+        return accept.Length > MaxCachedHeaderLength
+            ? ChooseMediaType(accept, mediaTypes)
+            : MediaTypeCache.GetOrAdd((accept, mediaTypes), key => ChooseMediaType(key.Accept, key.Served));
     }
 
     private static string? ChooseMediaType(string accept, IReadOnlyList<string> mediaTypes)

@@ -13,7 +13,6 @@ public static class ChildCommand
 {
     public const string Word = "child-services";
 
-    /// <summary>Call it on the main thread.</summary>
     /// <param name="arguments">The whole command line, which begins with <see cref="Word"/>.</param>
     /// <returns>The program's exit code.</returns>
     public static async Task<int> RunAsync(IReadOnlyList<NodeModule> modules, IReadOnlyList<string> arguments)
@@ -30,7 +29,7 @@ public static class ChildCommand
             return ChildProgram.OtherBuildExitCode;
         }
 
-        ChildLifetime.BindToParent();
+        ChildLifetime.YieldToParent();
         Console.SetError(new StreamWriter(Console.OpenStandardError(), new UTF8Encoding()) { AutoFlush = true });
         var parent = new ParentLink(input, output);
         try

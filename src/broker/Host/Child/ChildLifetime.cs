@@ -1,27 +1,19 @@
 using System.ComponentModel;
 using System.Diagnostics;
-using System.Runtime.InteropServices;
 using System.Text;
 
 namespace Milena.Host.Child;
 
 /// <summary>Makes the child process yield to its parent, and end with it.</summary>
-internal static partial class ChildLifetime
+internal static class ChildLifetime
 {
-    /// <summary>PR_SET_PDEATHSIG.</summary>
-    private const int SetParentDeathSignal = 1;
-
-    private const int KillSignal = 9;
     private const string OomScoreFile = "/proc/self/oom_score_adj";
     private const string HighestOomScore = "1000";
 
-    /// <summary>Call it on the main thread: Linux forgets the request when the calling thread ends.</summary>
-    public static void BindToParent()
+    public static void YieldToParent()
     {
         if (OperatingSystem.IsLinux())
         {
-            // The end of the pipe tells a running child. The signal also ends one that is frozen.
-            _ = ControlProcess(SetParentDeathSignal, KillSignal, 0, 0, 0);
             TryRaiseOomScore();
             return;
         }
@@ -76,7 +68,4 @@ internal static partial class ChildLifetime
             return false;
         }
     }
-
-    [LibraryImport("libc", EntryPoint = "prctl")]
-    private static partial int ControlProcess(int option, nuint value, nuint unused3, nuint unused4, nuint unused5);
 }

@@ -86,10 +86,7 @@ internal sealed class ChildProcess(HeapShares? heap, Action<ChildProcess, Proces
         }
     }
 
-    /// <summary>
-    /// Needs a thread that lives as long as the child: Linux takes the end of that thread for the parent's death. The
-    /// child also inherits the thread's priority there.
-    /// </summary>
+    /// <summary>Needs a thread of its own, because on Linux the child inherits the thread's priority.</summary>
     private static void StartAndWait(Process process, TaskCompletionSource started)
     {
         ServicePriority.ApplyToCurrentThread();
@@ -129,6 +126,12 @@ internal sealed class ChildProcess(HeapShares? heap, Action<ChildProcess, Proces
     private ProcessStartInfo CreateCommand(string input, string output)
     {
         var command = ChildProgram.CreateCommand(input, output);
+
+        // The end of the pipe tells a running child that its parent has died. This also ends one that is frozen.
+        if (OperatingSystem.IsLinux() || OperatingSystem.IsWindows())
+        {
+            command.KillOnParentExit = true;
+        }
 
         // With one writer, long lines of the two processes do not mix, and a Windows service logs both.
         command.RedirectStandardError = true;

@@ -25,7 +25,7 @@ internal static class MetadataMessages
     /// <exception cref="InvalidDataException">A record cannot be read, or does not fit the store's image.</exception>
     public static void Apply(ProcessMessage message, MetadataStore store)
     {
-        using var reader = new BinaryReader(new MemoryStream(message.Payload.ToArray()));
+        using var reader = new BinaryReader(new ReadOnlyMemoryStream(message.Payload));
         var isSnapshot = reader.ReadBoolean();
         var offset = reader.ReadInt64();
         var epoch = reader.ReadInt32();

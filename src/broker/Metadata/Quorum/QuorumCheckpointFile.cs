@@ -53,7 +53,7 @@ public sealed class QuorumCheckpointFile(IDisk disk, string directory)
     {
         var bytes = Exists ? disk.ReadAll(Path) : [];
         (long Sequence, QuorumCheckpoint? Checkpoint)[] slots =
-            [DecodeSlot(bytes), DecodeSlot(bytes.AsSpan(Math.Min(bytes.Length, SlotBytes)))];
+            [DecodeSlot(bytes), DecodeSlot(bytes.AsMemory(Math.Min(bytes.Length, SlotBytes)))];
         var newest = slots.MaxBy(slot => slot.Sequence);
         _sequence = newest.Sequence;
         return newest.Checkpoint;
@@ -110,8 +110,9 @@ public sealed class QuorumCheckpointFile(IDisk disk, string directory)
     }
 
     /// <returns>Sequence 0 and no checkpoint for a damaged slot.</returns>
-    private static (long Sequence, QuorumCheckpoint? Checkpoint) DecodeSlot(ReadOnlySpan<byte> slot)
+    private static (long Sequence, QuorumCheckpoint? Checkpoint) DecodeSlot(ReadOnlyMemory<byte> bytes)
     {
+        var slot = bytes.Span;
         var length = slot.Length < HeaderBytes ? 0 : BinaryPrimitives.ReadInt32LittleEndian(slot[sizeof(int)..]);
         if (length <= 0 || length > slot.Length - HeaderBytes
             || Crc32C.Compute(slot.Slice(HeaderBytes, length)) != BinaryPrimitives.ReadUInt32LittleEndian(slot))
@@ -119,7 +120,7 @@ public sealed class QuorumCheckpointFile(IDisk disk, string directory)
             return default;
         }
 
-        using var reader = new BinaryReader(new MemoryStream(slot.Slice(HeaderBytes, length).ToArray()));
+        using var reader = new BinaryReader(new ReadOnlyMemoryStream(bytes.Slice(HeaderBytes, length)));
         var sequence = reader.ReadInt64();
         var epoch = reader.ReadInt32();
         var voted = new ReplicaKey(reader.ReadInt32(), new Guid(reader.ReadBytes(GuidBytes)));

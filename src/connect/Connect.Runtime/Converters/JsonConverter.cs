@@ -1,6 +1,7 @@
 using System.Buffers;
 using System.Text.Encodings.Web;
 using System.Text.Json;
+using BitFaster.Caching.Lru;
 using Milena.Connect.Api;
 using Milena.Schemas;
 
@@ -15,6 +16,9 @@ public sealed class JsonConverter : PlainConverter, IChangesValues
     private const string DecimalFormat = "decimal.format";
     private const string ReplaceNull = "replace.null.with.default";
     private const string SchemaContent = "schema.content";
+
+    /// <summary>The smallest capacity that the cache accepts.</summary>
+    internal const int MinCacheSize = 3;
     private const string SchemaProperty = "schema";
     private const string PayloadProperty = "payload";
     private const string SchemaGroup = "Schemas";
@@ -38,8 +42,8 @@ public sealed class JsonConverter : PlainConverter, IChangesValues
     private static (ArrayBufferWriter<byte> Buffer, Utf8JsonWriter Json)? _writer;
 
     private ConnectJsonCodec _codec = new(isDecimalNumber: false, replaceNull: true);
-    private BoundedCache<Schema, byte[]> _serializedSchemas = new(max: 1);
-    private BoundedCache<string, Schema?> _parsedSchemas = new(max: 1);
+    private ConcurrentLru<Schema, byte[]> _serializedSchemas = new(MinCacheSize);
+    private ConcurrentLru<string, Schema?> _parsedSchemas = new(MinCacheSize);
     private bool _withSchemas = true;
     private bool _isKey;
     private Schema? _fixedSchema;
@@ -89,8 +93,9 @@ public sealed class JsonConverter : PlainConverter, IChangesValues
     {
         _isKey = isKey;
         _withSchemas = config.GetBoolean(WithSchemas);
-        _serializedSchemas = new BoundedCache<Schema, byte[]>(config.GetInt(CacheSize));
-        _parsedSchemas = new BoundedCache<string, Schema?>(config.GetInt(CacheSize));
+        var cacheSize = Math.Max(MinCacheSize, config.GetInt(CacheSize));
+        _serializedSchemas = new ConcurrentLru<Schema, byte[]>(cacheSize);
+        _parsedSchemas = new ConcurrentLru<string, Schema?>(cacheSize);
         var isDecimalNumber = config.GetString(DecimalFormat).Equals("NUMERIC", StringComparison.OrdinalIgnoreCase);
         _codec = new ConnectJsonCodec(isDecimalNumber, config.GetBoolean(ReplaceNull)) { Changes = _changes };
         if (config.Find(SchemaContent) is { Length: > 0 } content)

@@ -1,4 +1,5 @@
 using System.Text.Json;
+using Microsoft.Extensions.Caching.Memory;
 using Milena.Schemas;
 
 namespace Milena.RestProxy.Records;
@@ -7,7 +8,7 @@ namespace Milena.RestProxy.Records;
 /// Converts the JSON of requests to record keys and values, and back. Thread-safe.
 /// </summary>
 /// <remarks>Writers are cached for each schema, so that later records do not wait for the registry.</remarks>
-internal sealed class RecordCodecs(ISchemaRegistry registry)
+internal sealed class RecordCodecs(ISchemaRegistry registry) : IDisposable
 {
     /// <summary>The cache's capacity. An entry costs its schema text's length plus <see cref="EntrySize"/>.</summary>
     private const long CacheSize = 16 << 20;
@@ -21,8 +22,10 @@ internal sealed class RecordCodecs(ISchemaRegistry registry)
         CreateSchemalessWriters(KeyOrValue.Value),
     ];
 
-    private readonly BoundedCache<(string Topic, KeyOrValue Part, SchemaChoice Choice), DataWriter> _writers =
-        new(CacheSize);
+    /// <summary>The writers by topic, <see cref="KeyOrValue"/> and <see cref="SchemaChoice"/>.</summary>
+    private readonly MemoryCache _writers = new(new MemoryCacheOptions { SizeLimit = CacheSize });
+
+    public void Dispose() => _writers.Dispose();
 
     /// <summary>
     /// Finds the writer for the format and schema of a request, and registers the schema if necessary.
@@ -37,7 +40,7 @@ internal sealed class RecordCodecs(ISchemaRegistry registry)
             return new(SchemalessWriters[(int)part][(int)format]);
         }
 
-        if (_writers.TryGet((topic, part, choice), out var writer))
+        if (_writers.Get<DataWriter>((topic, part, choice)) is { } writer)
         {
             return ReuseWriterAsync(writer, topic, part, choice, cancellation);
         }
@@ -111,7 +114,7 @@ internal sealed class RecordCodecs(ISchemaRegistry registry)
         }
 
         // Resolving the choice again registers the schema, or reports the registry's error.
-        _writers.Forget((topic, part, choice));
+        _writers.Remove((topic, part, choice));
         return await ResolveWriterAsync(topic, part, choice, cancellation);
     }
 
@@ -153,14 +156,15 @@ internal sealed class RecordCodecs(ISchemaRegistry registry)
         // schema does not.
         var resolvedChoice = choice.IsNewest ? choice with { Id = schema.Id, Version = schema.Version } : choice;
         var cacheKey = (topic, part, resolvedChoice);
-        if (!_writers.TryGet(cacheKey, out var writer))
+        if (_writers.Get<DataWriter>(cacheKey) is not { } writer)
         {
             writer = new DataWriter(schema, schema.Schema.CreateJsonCodec(), part);
             // The lookup makes a remote registry's client cache the id, so that the writer can be reused during an
             // outage.
             if (choice.IsNewest || await IsRegisteredAsync(schema, cancellation))
             {
-                _writers.Add(cacheKey, writer, EntrySize + (choice.Text?.Length ?? 0));
+                var size = EntrySize + (choice.Text?.Length ?? 0);
+                _writers.Set(cacheKey, writer, new MemoryCacheEntryOptions { Size = size });
             }
         }
 

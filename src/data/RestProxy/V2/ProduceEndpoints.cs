@@ -1,3 +1,4 @@
+using BitFaster.Caching.Lru;
 using Microsoft.AspNetCore.Builder;
 using Microsoft.AspNetCore.Http;
 using Milena.Model;
@@ -10,7 +11,7 @@ internal sealed class ProduceEndpoints(Upstream upstream)
 {
     private const int MaxKnownTopics = 10_000;
 
-    private readonly BoundedCache<string, bool> _knownTopics = new(MaxKnownTopics);
+    private readonly ConcurrentLru<string, bool> _knownTopics = new(MaxKnownTopics);
 
     public void Map(V2Routes routes)
     {
@@ -137,7 +138,7 @@ internal sealed class ProduceEndpoints(Upstream upstream)
             case ErrorCode.UnknownTopicOrPartition:
                 return false;
             default:
-                _knownTopics.Add(topic, true, cost: 1);
+                _knownTopics.AddOrUpdate(topic, true);
                 return true;
         }
     }

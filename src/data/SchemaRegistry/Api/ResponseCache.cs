@@ -1,6 +1,7 @@
 using System.Runtime.CompilerServices;
 using System.Text.Json;
 using Microsoft.AspNetCore.Http;
+using Microsoft.Extensions.Caching.Memory;
 using Milena.Http;
 using Milena.Security;
 
@@ -29,7 +30,7 @@ internal sealed class ResponseCache(RegistryLog log)
     private const int MaxResponseBytes = 256 << 10;
     private const int EntryBytes = 512;
 
-    private readonly ConditionalWeakTable<RegistryState, BoundedCache<Key, Entry>> _byState = [];
+    private readonly ConditionalWeakTable<RegistryState, MemoryCache> _byState = [];
 
     /// <summary>Serves cache hits. Add it to routes whose handlers respond with <see cref="WriteAsync"/>.</summary>
     public InlineHandler Handler => new(TryRespondFromCacheAsync) { MaxBodyBytes = MaxBodyBytes };
@@ -41,8 +42,9 @@ internal sealed class ResponseCache(RegistryLog log)
         var json = JsonSerializer.SerializeToUtf8Bytes(response, RegistryJson.Relaxed.SchemaResponse);
         if (condition is not null && json.Length <= MaxResponseBytes && context.Features.Get<Key>() is { } key)
         {
-            var entries = _byState.GetOrAdd(state, static _ => new(MaxBytes));
-            entries.Add(key, new Entry(json, condition), EntryBytes + key.Bytes + json.Length);
+            var entries = _byState.GetOrAdd(state, static _ => new(new MemoryCacheOptions { SizeLimit = MaxBytes }));
+            var size = EntryBytes + key.Bytes + json.Length;
+            entries.Set(key, new Entry(json, condition), new MemoryCacheEntryOptions { Size = size });
         }
 
         return context.WriteAsync(json);
@@ -56,7 +58,7 @@ internal sealed class ResponseCache(RegistryLog log)
                 context.WantsOwnContext()),
             body);
         var state = log.State;
-        if (_byState.TryGetValue(state, out var entries) && entries.TryGet(key, out var entry))
+        if (_byState.TryGetValue(state, out var entries) && entries.Get<Entry>(key) is { } entry)
         {
             var isImmutable = entry.Condition.Operation is null;
             var isCurrent = isImmutable || ReferenceEquals(await log.TryReadNewestAsync(), state);

@@ -11,7 +11,7 @@ namespace Milena.Operations.Records;
 internal static class CborReader
 {
     private static readonly CborReaderOptions Options =
-        new() { ConformanceMode = CborConformanceMode.Strict, MaxDepth = PackedReader.MaxDepth };
+        new() { ConformanceMode = CborConformanceMode.Strict, MaxDepth = PackedJson.MaxDepth };
 
     /// <param name="anyValue">Whether a single number or string is accepted too.</param>
     /// <returns>
@@ -51,7 +51,7 @@ internal static class CborReader
 
         switch (cbor.PeekState())
         {
-            case CborReaderState.StartArray when cbor.CurrentDepth < PackedReader.MaxDepth:
+            case CborReaderState.StartArray when cbor.CurrentDepth < PackedJson.MaxDepth:
                 cbor.ReadStartArray();
                 json.WriteStartArray();
                 while (cbor.PeekState() != CborReaderState.EndArray)
@@ -62,7 +62,7 @@ internal static class CborReader
                 cbor.ReadEndArray();
                 json.WriteEndArray();
                 break;
-            case CborReaderState.StartMap when cbor.CurrentDepth < PackedReader.MaxDepth:
+            case CborReaderState.StartMap when cbor.CurrentDepth < PackedJson.MaxDepth:
                 cbor.ReadStartMap();
                 json.WriteStartObject();
                 while (cbor.PeekState() != CborReaderState.EndMap)
@@ -82,7 +82,7 @@ internal static class CborReader
                 break;
             case CborReaderState.HalfPrecisionFloat or CborReaderState.SinglePrecisionFloat
                 or CborReaderState.DoublePrecisionFloat:
-                PackedReader.WriteDouble(cbor.ReadDouble(), json);
+                PackedJson.WriteDouble(cbor.ReadDouble(), json);
                 break;
             case CborReaderState.Boolean:
                 json.WriteBooleanValue(cbor.ReadBoolean());

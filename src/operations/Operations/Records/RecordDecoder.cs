@@ -362,7 +362,7 @@ public sealed class RecordDecoder(ISchemaRegistry? registry, MaskRules? masks = 
     private static ShownPart? ReadPacked(byte[] bytes, PartFormat format, bool anyValue)
     {
         var isCbor = format == PartFormat.Cbor;
-        var json = isCbor ? CborReader.ToJson(bytes, anyValue) : MessagePackReader.ToJson(bytes, anyValue);
+        var json = isCbor ? CborReader.ToJson(bytes, anyValue) : MessagePackJson.ToJson(bytes, anyValue);
         return json is null ? null : new ShownPart(format, json, bytes.Length);
     }
 

@@ -1,5 +1,6 @@
 using System.Diagnostics;
 using System.Runtime.CompilerServices;
+using BitFaster.Caching.Lru;
 using Milena.Client;
 using Milena.Http;
 using Milena.Model;
@@ -29,12 +30,12 @@ internal sealed class KeyIndexReader(MilenaClient client, ServiceMemory memory)
     private static readonly TimeSpan ProbeTimeout = TimeSpan.FromSeconds(10);
 
     /// <summary>When each topic was found to have no index.</summary>
-    private readonly BoundedCache<string, long> _topicsWithoutIndex = new(MaxKnownTopics);
+    private readonly ConcurrentLru<string, long> _topicsWithoutIndex = new(MaxKnownTopics);
 
     /// <inheritdoc cref="ITopicReader.HasKeyIndexAsync"/>
     public async Task<bool> HasIndexAsync(string topic, byte[] key, CancellationToken cancellation)
     {
-        _topicsWithoutIndex.Forget(topic);
+        _topicsWithoutIndex.TryRemove(topic);
         using var probe = CancellationTokenSource.CreateLinkedTokenSource(cancellation);
         probe.CancelAfter(ProbeTimeout);
         try
@@ -44,7 +45,7 @@ internal sealed class KeyIndexReader(MilenaClient client, ServiceMemory memory)
         }
         catch (ClientException e) when (e.Code is ErrorCode.InvalidConfig or ErrorCode.UnsupportedVersion)
         {
-            _topicsWithoutIndex.Add(topic, Stopwatch.GetTimestamp(), cost: 1);
+            _topicsWithoutIndex.AddOrUpdate(topic, Stopwatch.GetTimestamp());
             return false;
         }
         catch (Exception e)

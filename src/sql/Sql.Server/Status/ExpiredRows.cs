@@ -1,4 +1,5 @@
 using System.Diagnostics;
+using BitFaster.Caching.Lru;
 using Milena.Client;
 using Milena.Http;
 using Milena.Sql.Execution;
@@ -21,7 +22,7 @@ internal sealed class ExpiredRows(AdminClient admin, CancellationToken stopping)
     private static readonly TimeSpan MaxWait = TimeSpan.FromSeconds(2);
 
     private readonly Lock _lock = new();
-    private readonly BoundedCache<string, Check> _checks = new(MaxTopics);
+    private readonly ConcurrentLru<string, Check> _checks = new(MaxTopics);
 
     /// <returns>Null if no table of the view is known to have lost records.</returns>
     public async ValueTask<Source?> FindTableAsync(Plan view, CancellationToken cancellation)
@@ -54,8 +55,7 @@ internal sealed class ExpiredRows(AdminClient admin, CancellationToken stopping)
 
         var result = Task.Run(() => HasLostRecordsAsync(topic), CancellationToken.None);
         var check = new Check(Stopwatch.GetTimestamp(), result, WaitBrieflyAsync(result));
-        _checks.Forget(topic);
-        _checks.Add(topic, check, cost: 1);
+        _checks.AddOrUpdate(topic, check);
         return check;
     }
 

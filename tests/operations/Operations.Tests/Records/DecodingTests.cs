@@ -44,8 +44,8 @@ public sealed class DecodingTests
     }
 
     [Theory]
-    [InlineData(PackedReader.MaxDepth, true)]
-    [InlineData(PackedReader.MaxDepth + 1, false)]
+    [InlineData(PackedJson.MaxDepth, true)]
+    [InlineData(PackedJson.MaxDepth + 1, false)]
     public void CBOR_is_shown_up_to_the_limit_of_nesting(int depth, bool isShown)
     {
         var json = CborReader.ToJson([.. Enumerable.Repeat((byte)0x81, depth), 1], anyValue: true);

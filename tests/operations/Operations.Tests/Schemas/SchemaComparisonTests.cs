@@ -74,7 +74,7 @@ public sealed class SchemaComparisonTests
     {
         var left = old.Split(' ', StringSplitOptions.RemoveEmptyEntries);
         var right = now.Split(' ', StringSplitOptions.RemoveEmptyEntries);
-        var pairs = LineComparison.Compare(left, right).Select(line =>
+        var pairs = LineComparison.Compare(old.Replace(' ', '\n'), now.Replace(' ', '\n')).Select(line =>
         {
             var oldText = line.Old is { } before ? left[before] : "";
             var separator = line.IsSame ? '=' : '|';

@@ -32,7 +32,7 @@ internal sealed class RegistrySettings
         AutoRegister = config.GetBoolean(AutoRegisterName);
         UseLatest = config.GetBoolean(UseLatestName);
         Normalize = config.GetBoolean(NormalizeName);
-        CacheSize = config.GetInt(CacheName);
+        CacheSize = Math.Max(JsonConverter.MinCacheSize, config.GetInt(CacheName));
         if (config.Find(Url) is { Length: > 0 } urls)
         {
             try

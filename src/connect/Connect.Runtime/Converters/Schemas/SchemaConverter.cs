@@ -1,4 +1,5 @@
 using System.Buffers;
+using BitFaster.Caching.Lru;
 using Milena.Connect.Api;
 using Milena.Connect.Common;
 using Milena.Schemas;
@@ -18,8 +19,8 @@ public abstract class SchemaConverter : Converter, IUsesSchemaRegistry, IChanges
     private RegistrySettings _settings = null!;
     private ISchemaRegistry _registry = null!;
     private ISchemaRegistry? _workersRegistry;
-    private BoundedCache<(string Topic, Schema Schema), Slot<Target>> _targets = null!;
-    private BoundedCache<(int? Id, Guid? Guid, string Message), Slot<DataReader>> _readers = null!;
+    private ConcurrentLru<(string Topic, Schema Schema), Slot<Target>> _targets = null!;
+    private ConcurrentLru<(int? Id, Guid? Guid, string Message), Slot<DataReader>> _readers = null!;
     private string _schemaIdHeader = "";
     private string _recordPart = "";
 

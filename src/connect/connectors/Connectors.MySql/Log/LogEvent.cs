@@ -112,7 +112,7 @@ internal sealed record LogEvent(
                 $"Compressed data of the kind {header} with {length} bytes is not supported.");
         }
 
-        var input = new MemoryStream(reader.Remaining.ToArray());
+        var input = new ReadOnlyMemoryStream(reader.Remaining);
         var output = new byte[length];
         var isRawDeflate = isColumn && (header & RawDeflateFlag) != 0;
         using Stream stream = isRawDeflate

@@ -1,5 +1,6 @@
 using System.Buffers;
 using System.IO.Pipelines;
+using BitFaster.Caching.Lru;
 using Microsoft.AspNetCore.Builder;
 using Microsoft.AspNetCore.Http;
 using Milena.RestProxy.V3.Documentation;
@@ -48,7 +49,7 @@ internal sealed class ProduceEndpoints(Upstream upstream)
     /// The request paths that are known to name this cluster and an existing topic, each with its response writer. Only
     /// the fast path for schemaless records uses them.
     /// </summary>
-    private readonly BoundedCache<string, ResponseText> _knownPaths = new(MaxKnownPaths);
+    private readonly ConcurrentLru<string, ResponseText> _knownPaths = new(MaxKnownPaths);
 
     private readonly TopicCheck _topics = new();
     private int _activeStreams;
@@ -118,7 +119,7 @@ internal sealed class ProduceEndpoints(Upstream upstream)
             await OpenSenderAsync(request, isLong: context.Request.ContentLength is null or > LingerThresholdBytes);
         if (sender.TopicExists && !_knownPaths.TryGet(context.Request.Path.Value!, out _))
         {
-            _knownPaths.Add(context.Request.Path.Value!, new ResponseText(request.ClusterId, request.Topic), cost: 1);
+            _knownPaths.AddOrUpdate(context.Request.Path.Value!, new ResponseText(request.ClusterId, request.Topic));
         }
 
         var text = new ResponseText(request.ClusterId, request.Topic);

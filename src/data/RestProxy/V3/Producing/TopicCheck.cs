@@ -1,3 +1,4 @@
+using BitFaster.Caching.Lru;
 using Milena.Model;
 
 namespace Milena.RestProxy.V3.Producing;
@@ -10,7 +11,7 @@ internal sealed class TopicCheck
 {
     private const int MaxKnownTopics = 10_000;
 
-    private readonly BoundedCache<string, bool> _knownTopics = new(MaxKnownTopics);
+    private readonly ConcurrentLru<string, bool> _knownTopics = new(MaxKnownTopics);
 
     /// <exception cref="ClientException">The cluster responds with an error other than "unknown topic".</exception>
     public async ValueTask<bool> ExistsAsync(
@@ -32,7 +33,7 @@ internal sealed class TopicCheck
             return false;
         }
 
-        _knownTopics.Add(topic, true, cost: 1);
+        _knownTopics.AddOrUpdate(topic, true);
         return true;
     }
 }
