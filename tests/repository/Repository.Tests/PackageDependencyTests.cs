@@ -33,7 +33,9 @@ public sealed class PackageDependencyTests : IDisposable
             name => Assert.DoesNotMatch(@"(?i)rocksdb|Streams\.Disk", name));
     }
 
-    /// <summary>Asserts that Milena dependencies are pinned. Only the plug-in APIs allow newer versions.</summary>
+    /// <summary>
+    /// Asserts that Milena dependencies are pinned, and Akka's are bounded. Only the plug-in APIs allow newer versions.
+    /// </summary>
     /// <returns>The ids of all dependencies.</returns>
     internal static HashSet<string> AssertExactVersions(string package, string version)
     {
@@ -45,6 +47,9 @@ public sealed class PackageDependencyTests : IDisposable
         Assert.All(
             ranges.Keys.Where(id => id.StartsWith("Milena.", StringComparison.Ordinal)),
             id => Assert.Equal(id is "Milena.Connect.Api" or "Milena.Sql.Api" ? version : $"[{version}]", ranges[id]));
+        Assert.All(
+            ranges.Keys.Where(id => id.StartsWith("Akka", StringComparison.Ordinal)),
+            id => Assert.Matches(@"^\[[\d.]+, ?[\d.]+\)$", ranges[id]));
         return [.. ranges.Keys];
     }
 }
