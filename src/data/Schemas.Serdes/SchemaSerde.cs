@@ -3,7 +3,7 @@ using Milena.Client;
 
 namespace Milena.Schemas.Serdes;
 
-/// <summary>Joins a <see cref="SchemaWriter{T}"/> and a <see cref="SchemaReader{T}"/>, which share their keys.</summary>
+/// <summary>Joins a <see cref="SchemaWriter{T}"/> and a <see cref="SchemaReader{T}"/>, which share keys.</summary>
 internal sealed class SchemaSerde<T> : IRecordSerde<T>, IComparableSerde<T>, IDecryptingSerde
 {
     private const int SubjectNotFound = 40401;

@@ -36,8 +36,8 @@ internal static class TextFile
     public static string WithLineFeeds(string text) => text.Contains('\n') ? text : text.Replace('\r', '\n');
 
     /// <summary>
-    /// Decodes certificates and keys in PEM. Only its ASCII blocks count, so any bytes may stand between them (RFC 7468).
-    /// Files that were joined may have a byte order mark before each block.
+    /// Decodes certificates and keys in PEM. Only its ASCII blocks count, so any bytes may stand between them
+    /// (RFC 7468). Files that were joined may have a byte order mark before each block.
     /// </summary>
     public static string DecodePem(ReadOnlySpan<byte> file) =>
         (Encodings.FindMarked(file) ?? Encoding.UTF8).GetString(file).Replace('\uFEFF', '\n');

@@ -1,8 +1,6 @@
 namespace Milena.Platform;
 
-/// <summary>
-/// Exponential backoff: a delay that doubles with each failure, from <paramref name="First"/> to <paramref name="Max"/>.
-/// </summary>
+/// <summary>Exponential backoff: a delay that doubles with each failure, up to a maximum.</summary>
 internal sealed record Backoff(TimeSpan First, TimeSpan Max)
 {
     /// <summary>Enough for one tick to exceed any maximum.</summary>

@@ -7,7 +7,7 @@ using MessagePack;
 namespace Milena.Operations.Records;
 
 /// <summary>Shows MessagePack as JSON. Binary values and extensions become Base64.</summary>
-/// <remarks>The library's own conversion replaces invalid UTF-8, so it would take other bytes for MessagePack.</remarks>
+/// <remarks>The library's own conversion replaces invalid UTF-8, so it would accept other data too.</remarks>
 internal static class MessagePackJson
 {
     private static readonly UTF8Encoding StrictUtf8 =

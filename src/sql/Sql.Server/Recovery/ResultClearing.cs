@@ -97,7 +97,7 @@ internal sealed class ResultClearing(
         deleted.ThrowIfFailed();
     }
 
-    /// <summary>After a failure, another node has probably taken over. Growing pauses give it the time to finish.</summary>
+    /// <summary>After a failure, another node has probably taken over. Growing pauses let it finish.</summary>
     private async Task ClearTableInTurnAsync()
     {
         var pausesBelowMax = (int)Math.Ceiling(Math.Log2(options.MaxRetryBackoff / FirstFencedBackoff));

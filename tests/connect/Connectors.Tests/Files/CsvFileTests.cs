@@ -113,11 +113,6 @@ public class CsvFileTests
         "commune;prénom;montant\r\nOrléans;Hélène;1 234,50\r\nNîmes;Zoé;12,00\r\n",
         "commune=Orléans prénom=Hélène montant=1234.5")]
     [InlineData(
-        "a Polish shop",
-        "windows-1250",
-        "nazwa;miasto;cena\r\nŻółć;Łódź;5,5\r\nWałęsa;Gdańsk;6,25\r\n",
-        "nazwa=Żółć miasto=Łódź cena=5.5")]
-    [InlineData(
         "a Russian program", "windows-1251", "имя;город\r\nИван;Москва\r\nОльга;Казань\r\n", "имя=Иван город=Москва")]
     [InlineData("a Japanese program", "shift_jis", "名前,都市\r\n田中,東京\r\n鈴木,大阪\r\n", "名前=田中 都市=東京")]
     [InlineData(

@@ -1,5 +1,6 @@
 using System.Text;
 using Milena.Cli;
+using Milena.Platform.Text;
 
 namespace Milena.Operations.Tests.Cli;
 

@@ -17,6 +17,8 @@ public sealed class DecodingTests
     [InlineData("3ff8000000000000", PartFormat.Decimal, "1.5")]
     [InlineData("82a16101a162c3", PartFormat.MessagePack, """{"a":1,"b":true}""")]
     [InlineData("93ccffd1ff38cb3ff8000000000000", PartFormat.MessagePack, "[255,-200,1.5]")]
+    [InlineData("82ffc40101a161cfffffffffffffffff", PartFormat.MessagePack, """{"-1":"AQ==","a":18446744073709551615}""")]
+    [InlineData("93d40501c0ca7fc00000", PartFormat.MessagePack, """["AQ==",null,"NaN"]""")]
     [InlineData("a26161016162f5", PartFormat.Cbor, """{"a":1,"b":true}""")]
     [InlineData("bf61619f3903e7f9c400ffff", PartFormat.Cbor, """{"a":[-1000,-4]}""")]
     [InlineData("a2017f61616162ff20c15f4101ff", PartFormat.Cbor, """{"1":"ab","-1":"AQ=="}""")]
@@ -34,6 +36,10 @@ public sealed class DecodingTests
     [InlineData("9fffffffff9f")]
     [InlineData("bbffffffffffffffff")]
     [InlineData("dbffffffff61")]
+    [InlineData("c6ffffffff61")]
+    [InlineData("c9ffffffff0161")]
+    [InlineData("ddffffffff01")]
+    [InlineData("df7fffffff01")]
     public async Task Counts_and_lengths_that_exceed_the_data_are_rejected(string hex)
     {
         foreach (var format in new[] { PartFormat.MessagePack, PartFormat.Cbor })

@@ -15,7 +15,7 @@ internal sealed class FileHead
 
     private FileHead(byte[] bytes) => _bytes = bytes;
 
-    /// <summary>Whether the file is in UTF-16 or UTF-32, by its byte order mark or a zero in its first character.</summary>
+    /// <summary>Whether a byte order mark or a zero in the first character shows UTF-16 or UTF-32.</summary>
     public bool IsWide =>
         Encodings.FindMarked(_bytes) is UnicodeEncoding or UTF32Encoding || _bytes is [not 0, 0, ..] or [0, not 0, ..];
 

@@ -14,7 +14,7 @@ public sealed class HoconPropertyTests
     ];
 
     [Fact]
-    public void Any_text_gives_values_that_render_to_themselves_or_an_error_with_a_place() => ForAllTexts(Pieces, text =>
+    public void Any_text_gives_values_that_round_trip_or_an_error_with_a_place() => ForAllTexts(Pieces, text =>
     {
         string rendered;
         try
@@ -35,9 +35,9 @@ public sealed class HoconPropertyTests
         ForAll<(NonEmptyString Key, NonNull<string> Value)>(field =>
         {
             var values = new Dictionary<string, string> { [field.Key.Get] = field.Value.Get };
-            var file = Parse(JsonSerializer.Serialize(values));
+            var (key, value) = Assert.Single(Parse(JsonSerializer.Serialize(values)).Root.Fields);
 
-            Assert.Equal(values, file.Flatten(file.Root));
+            Assert.Equal((field.Key.Get, field.Value.Get), (key, Assert.IsType<Value.Scalar>(value).Text));
         });
 
     private static HoconFile Parse(string text) => new(text, findVariable: _ => null);
