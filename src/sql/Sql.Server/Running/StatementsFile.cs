@@ -2,12 +2,12 @@ using System.Security.Cryptography;
 using System.Text;
 using Microsoft.Extensions.Logging;
 using Milena.Client;
+using Milena.Platform.Text;
 using Milena.Sql.Execution;
 using Milena.Sql.Parsing;
 using Milena.Sql.Server.Migrations;
 using Milena.Sql.Server.Recovery;
 using Milena.Sql.Views;
-using Milena.TextFiles;
 
 namespace Milena.Sql.Server.Running;
 
@@ -73,10 +73,7 @@ internal sealed partial class StatementsFile(
     {
         try
         {
-            return TextFile.Decode(
-                await File.ReadAllBytesAsync(path, cancellation),
-                Comments.Sql,
-                notice => HasNotice(logger, path, notice));
+            return TextFile.WithLineFeeds(TextFile.Decode(await File.ReadAllBytesAsync(path, cancellation)));
         }
         catch (EncodingException e)
         {
