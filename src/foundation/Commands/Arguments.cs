@@ -1,70 +1,58 @@
+using System.CommandLine;
+using System.CommandLine.Parsing;
+
 namespace Milena.Commands;
 
-/// <summary>The arguments after a command, split into options with their values and positional words.</summary>
+/// <summary>The parsed arguments after a command: the values of its options, and its positional words.</summary>
 public sealed class Arguments
 {
-    private readonly List<KeyValuePair<string, string>> _options = [];
-    private readonly List<string> _words = [];
+    private const string DefaultAdvice = "Try --help behind the command";
 
-    /// <param name="options">
-    /// The options that the command knows, such as <c>--subject</c>. Each takes a value, as the next word or after an
-    /// equals sign.
-    /// </param>
+    private readonly ParseResult _parsed;
+    private readonly string _advice;
+
+    /// <param name="options">New instances, because the parser binds an option to its command.</param>
+    /// <param name="advice">The last sentence of error messages.</param>
     /// <exception cref="CommandException">An option is unknown, or lacks its value.</exception>
-    public Arguments(IReadOnlyList<string> arguments, params string[] options)
-        : this(arguments, options, flags: [])
+    public Arguments(IReadOnlyList<string> arguments, IReadOnlyList<Option> options, string advice = DefaultAdvice)
     {
-    }
-
-    /// <inheritdoc cref="Arguments(IReadOnlyList{string}, string[])"/>
-    /// <param name="flags">The options that take no value.</param>
-    public Arguments(IReadOnlyList<string> arguments, string[] options, string[] flags)
-    {
-        for (var index = 0; index < arguments.Count; index++)
+        _advice = advice;
+        var words = new Argument<string[]>("words");
+        var command = new Command("milena") { words };
+        foreach (var option in options)
         {
-            var argument = arguments[index];
-            if (!argument.StartsWith('-') || argument == "-")
-            {
-                _words.Add(argument);
-                continue;
-            }
-
-            if (flags.Contains(argument))
-            {
-                _options.Add(new(argument, ""));
-                continue;
-            }
-
-            var equalsIndex = argument.IndexOf('=');
-            var name = equalsIndex < 0 ? argument : argument[..equalsIndex];
-            if (!options.Contains(name))
-            {
-                throw new CommandException(
-                    $"Unknown option '{name}'.{Hints.For(name, [.. options, .. flags, "--help"])} Try --help behind the command");
-            }
-
-            if (equalsIndex >= 0)
-            {
-                _options.Add(new(name, argument[(equalsIndex + 1)..]));
-                continue;
-            }
-
-            index++;
-            if (index >= arguments.Count)
-            {
-                throw new CommandException($"The option {name} needs a value.");
-            }
-
-            _options.Add(new(name, arguments[index]));
+            command.Add(option);
         }
+
+        // The parser skips a first word that is the command's name, so that word must not be the user's.
+        var names = options.SelectMany(option => option.Aliases.Append(option.Name)).ToList();
+        _parsed = command.Parse([command.Name, .. SplitEmptyValues(arguments, names)], Parsing);
+        Words = GetValues(_parsed.GetResult(words));
+        ThrowIfOptionIsUnknown(names);
+        ThrowIfValueIsMissing();
     }
+
+    /// <summary>A value that begins with <c>@</c> stays text, and <c>-ab</c> is one option.</summary>
+    public static ParserConfiguration Parsing { get; } = new()
+    {
+        ResponseFileTokenReplacer = null,
+        EnablePosixBundling = false,
+    };
 
     /// <summary>The positional words, which belong to no option.</summary>
-    public IReadOnlyList<string> Words => _words;
+    public IReadOnlyList<string> Words { get; }
+
+    /// <summary>The options that have values, in the order and under the names that the user has typed.</summary>
+    public IEnumerable<(string Option, string Value)> InOrder =>
+        _parsed.Tokens.Zip(_parsed.Tokens.Skip(1))
+            .Where(pair => pair.First.Type == TokenType.Option && pair.Second.Type == TokenType.Argument)
+            .Select(pair => (pair.First.Value, pair.Second.Value));
+
+    /// <summary>Whether an option is given.</summary>
+    public bool Has(string option) => FindResult(option) is not null;
 
     /// <summary>All values of an option that may be given several times.</summary>
-    public IReadOnlyList<string> All(string option) =>
-        [.. _options.Where(pair => pair.Key == option).Select(pair => pair.Value)];
+    public IReadOnlyList<string> All(string option) => GetValues(FindResult(option));
 
     /// <summary>The last value of an option; null where it is not given.</summary>
     public string? Find(string option) => All(option).LastOrDefault();
@@ -84,19 +72,56 @@ public sealed class Arguments
     /// <exception cref="CommandException">There is a positional argument.</exception>
     public void NoWords()
     {
-        if (_words.Count > 0)
+        if (Words.Count > 0)
         {
-            throw new CommandException($"'{_words[0]}' is not expected. Try --help behind the command");
+            throw new CommandException($"'{Words[0]}' is not expected. {_advice}");
         }
     }
 
     /// <summary>The single positional word of a command.</summary>
     /// <param name="what">The word's name in error messages.</param>
     /// <exception cref="CommandException">There is none, or more than one.</exception>
-    public string TheWord(string what) => _words switch
+    public string TheWord(string what) => Words switch
     {
         [var word] => word,
-        [] => throw new CommandException($"{what} is missing. Try --help behind the command"),
-        _ => throw new CommandException($"One {what} is expected, not {_words.Count}: {string.Join(' ', _words)}"),
+        [] => throw new CommandException($"{what} is missing. {_advice}"),
+        _ => throw new CommandException($"One {what} is expected, not {Words.Count}: {string.Join(' ', Words)}"),
     };
+
+    /// <summary>After <c>--join=</c>, the parser would take the next argument as the value.</summary>
+    private static IEnumerable<string> SplitEmptyValues(IEnumerable<string> arguments, List<string> names) =>
+        arguments.SelectMany<string, string>(
+            argument => argument.EndsWith('=') && names.Contains(argument[..^1]) ? [argument[..^1], ""] : [argument]);
+
+    private static List<string> GetValues(SymbolResult? result) =>
+        result is null ? [] : [.. result.Tokens.Select(token => token.Value)];
+
+    private IEnumerable<OptionResult> GivenOptions =>
+        _parsed.CommandResult.Children.OfType<OptionResult>().Where(result => !result.Implicit);
+
+    private OptionResult? FindResult(string option) =>
+        GivenOptions.FirstOrDefault(result => result.Option.Name == option);
+
+    /// <summary>The parser takes an unknown option for a positional word.</summary>
+    private void ThrowIfOptionIsUnknown(List<string> names)
+    {
+        var wordsAfterDoubleDash = _parsed.Tokens.SkipWhile(token => token.Type != TokenType.DoubleDash).Skip(1);
+        if (Words.SkipLast(wordsAfterDoubleDash.Count()).FirstOrDefault(word => word is ['-', _, ..]) is { } unknown)
+        {
+            var name = unknown.Split('=')[0];
+            throw new CommandException($"Unknown option '{name}'.{Hints.For(name, [.. names, "--help"])} {_advice}");
+        }
+    }
+
+    /// <summary>The parser's own check is satisfied if a repeated option has one value.</summary>
+    private void ThrowIfValueIsMissing()
+    {
+        foreach (var given in GivenOptions)
+        {
+            if (given.Tokens.Count < given.IdentifierTokenCount * given.Option.Arity.MinimumNumberOfValues)
+            {
+                throw new CommandException($"The option {given.Option.Name} needs a value. {_advice}");
+            }
+        }
+    }
 }

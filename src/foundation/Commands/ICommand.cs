@@ -1,6 +1,8 @@
+using System.CommandLine;
+
 namespace Milena.Commands;
 
-/// <summary>A command of the program <c>milena</c> that parses its own arguments.</summary>
+/// <summary>A command of the program <c>milena</c> that has its own help text.</summary>
 public interface ICommand
 {
     /// <summary>The words that select this command, such as <c>schema check</c>.</summary>
@@ -11,6 +13,9 @@ public interface ICommand
 
     /// <summary>The text that <c>--help</c> prints after the name.</summary>
     string Help { get; }
+
+    /// <summary>The options, for <see cref="Arguments"/> and for completion. Each call returns new instances.</summary>
+    IReadOnlyList<Option> Options => [];
 
     /// <param name="arguments">The arguments after the command's name.</param>
     /// <returns>The program's exit code.</returns>

@@ -36,12 +36,6 @@ public sealed class CommandTree(IReadOnlyList<ICommand> commands, ICommand? star
     /// <summary>The hidden command that the shell scripts of <see cref="CompletionCommand"/> call.</summary>
     internal const string CompleteCommandName = "complete";
 
-    internal static readonly ParserConfiguration Parsing = new()
-    {
-        ResponseFileTokenReplacer = null,
-        EnablePosixBundling = false,
-    };
-
     /// <summary>A group's commands are created on demand, because most runs need only one group.</summary>
     private static readonly CommandGroup[] Groups =
     [
@@ -206,7 +200,7 @@ public sealed class CommandTree(IReadOnlyList<ICommand> commands, ICommand? star
             throw new CommandException($"Unknown command '{first}'.{SuggestCommand(arguments)} Try: {Program} --help");
         }
 
-        var parsed = group?.Create().Parse(arguments, Parsing);
+        var parsed = group?.Create().Parse(arguments, Arguments.Parsing);
         if (parsed?.CommandResult.Command is ClusterCommand command)
         {
             if (wantsHelp)

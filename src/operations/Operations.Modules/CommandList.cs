@@ -54,7 +54,7 @@ public sealed class CommandList(IReadOnlyList<NodeModule> modules, string versio
             return await new VersionCommand(version).RunAsync([], terminal);
         }
 
-        if (!CommandLine.Parse(modules, arguments).WantsHelp)
+        if (!arguments.Any(argument => argument is "--help" or "-h" or "help"))
         {
             return await new StartCommand(modules).RunAsync(arguments, terminal);
         }

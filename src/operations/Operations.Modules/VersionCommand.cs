@@ -14,7 +14,7 @@ internal sealed class VersionCommand(string version) : ICommand
 
     public async Task<int> RunAsync(IReadOnlyList<string> arguments, Terminal terminal)
     {
-        new Arguments(arguments).NoWords();
+        new Arguments(arguments, options: []).NoWords();
         await terminal.Output.WriteLineAsync($"{CommandTree.Program} {version}");
         return ExitCodes.Success;
     }

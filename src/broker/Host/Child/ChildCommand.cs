@@ -60,7 +60,7 @@ public static class ChildCommand
         using var interrupt = PosixSignalRegistration.Create(PosixSignal.SIGINT, signal => signal.Cancel = true);
         using var hangup = PosixSignalRegistration.Create(PosixSignal.SIGHUP, signal => signal.Cancel = true);
         var launch = parent.ReceiveLaunch();
-        var commandLine = new CommandLine(modules, launch.ConfigFile, launch.Settings, WantsHelp: false)
+        var commandLine = new CommandLine(modules, launch.ConfigFile, launch.Settings)
         {
             ConfigText = launch.ConfigText,
         };

@@ -1,3 +1,4 @@
+using System.CommandLine;
 using Microsoft.Extensions.Logging;
 using Milena.Host.Configuration;
 using Milena.Host.Modules;
@@ -17,6 +18,8 @@ public sealed partial class StartCommand(IReadOnlyList<NodeModule> modules) : IC
     public string Summary => "run a node";
 
     public string Help => CommandLine.HelpFor(modules);
+
+    public IReadOnlyList<Option> Options => CommandLine.CreateOptions(modules);
 
     /// <param name="arguments">May begin with <see cref="Word"/>.</param>
     public Task<int> RunAsync(IReadOnlyList<string> arguments, Terminal terminal)

@@ -1,3 +1,4 @@
+using System.CommandLine;
 using Milena.Host.Modules;
 
 namespace Milena.Host.Configuration;
@@ -7,11 +8,10 @@ namespace Milena.Host.Configuration;
 /// </summary>
 /// <param name="Modules">The modules of the node to start.</param>
 public sealed record CommandLine(
-    IReadOnlyList<NodeModule> Modules,
-    string? ConfigFile,
-    IReadOnlyList<KeyValuePair<string, string>> Settings,
-    bool WantsHelp)
+    IReadOnlyList<NodeModule> Modules, string? ConfigFile, IReadOnlyList<KeyValuePair<string, string>> Settings)
 {
+    private const string Advice = "Try: milena --help";
+
     private static readonly Dictionary<string, string> SettingKeysByOption = new()
     {
         ["--data"] = NodeKeys.Data,
@@ -59,63 +59,63 @@ public sealed record CommandLine(
           --help                      this text
         """;
 
+    public static IReadOnlyList<Option> CreateOptions(IReadOnlyList<NodeModule> modules) =>
+    [
+        .. CommandOptions.WithValues(["--config", .. MapOptionsToSettings(modules).Keys, "--set"]),
+        CommandOptions.Flag("--version"),
+        CommandOptions.Flag("--help"),
+    ];
+
+    /// <param name="arguments">May begin with <c>start</c>. The caller has handled a request for help.</param>
     /// <exception cref="StartupException">
     /// The arguments are not understood; the message says which, in one line.
     /// </exception>
     public static CommandLine Parse(IReadOnlyList<NodeModule> modules, IReadOnlyList<string> arguments)
     {
-        var portOptions = modules
-            .SelectMany(module => module.Ports)
-            .Select(port => KeyValuePair.Create(port.Option, port.Setting));
-        var options = SettingKeysByOption.Concat(portOptions).ToDictionary();
-        string? configFile = null;
+        var parsed = ParseOptions(modules, arguments is ["start", ..] ? [.. arguments.Skip(1)] : arguments);
+        var settingKeys = MapOptionsToSettings(modules);
         var settings = new List<KeyValuePair<string, string>>();
-        var position = 0;
-        if (arguments.Count > 0 && !arguments[0].StartsWith('-'))
+        foreach (var (option, value) in parsed.InOrder)
         {
-            if (arguments[0] is not ("start" or "help"))
-            {
-                throw new StartupException($"Unknown command '{arguments[0]}'. Try: milena --help");
-            }
-
-            position = 1;
-        }
-
-        if (arguments.Any(argument => argument is "--help" or "-h" or "help"))
-        {
-            return new CommandLine(modules, ConfigFile: null, Settings: [], WantsHelp: true);
-        }
-
-        for (; position < arguments.Count; position++)
-        {
-            var (name, value) = ReadOption(arguments, options, ref position);
-            if (name == "--config")
-            {
-                configFile = value;
-            }
-            else if (name == "--set")
+            if (option == "--set")
             {
                 settings.Add(ParseAssignment(value));
             }
-            else if (options.TryGetValue(name, out var key))
+            else if (settingKeys.TryGetValue(option, out var key))
             {
                 // Repeated --feature options add up.
-                if (key == NodeKeys.Features && settings.FindLast(setting => setting.Key == key).Value is { } earlier)
-                {
-                    value = $"{earlier},{value}";
-                }
-
-                settings.Add(new(key, value));
-            }
-            else
-            {
-                string[] knownOptions = [.. options.Keys, "--config", "--set", "--version", "--help"];
-                var hint = name == "--version" ? "" : Hints.For(name, knownOptions);
-                throw new StartupException($"Unknown option '{name}'.{hint} Try: milena --help");
+                var earlier = key == NodeKeys.Features ? settings.FindLast(setting => setting.Key == key).Value : null;
+                settings.Add(new(key, earlier is null ? value : $"{earlier},{value}"));
             }
         }
 
-        return new CommandLine(modules, configFile, settings, WantsHelp: false);
+        return new CommandLine(modules, parsed.Find("--config"), settings);
+    }
+
+    private static Arguments ParseOptions(IReadOnlyList<NodeModule> modules, IReadOnlyList<string> arguments)
+    {
+        try
+        {
+            var parsed = new Arguments(arguments, CreateOptions(modules), Advice);
+            parsed.NoWords();
+            if (parsed.Has("--version") || parsed.Has("--help"))
+            {
+                throw new StartupException($"--version and --help take no other arguments. {Advice}");
+            }
+
+            return parsed;
+        }
+        catch (CommandException e)
+        {
+            throw new StartupException(e.Message);
+        }
+    }
+
+    private static Dictionary<string, string> MapOptionsToSettings(IEnumerable<NodeModule> modules)
+    {
+        var ports = modules.SelectMany(module => module.Ports);
+        return SettingKeysByOption.Concat(ports.Select(port => KeyValuePair.Create(port.Option, port.Setting)))
+            .ToDictionary();
     }
 
     private static string FormatPortOptions(IEnumerable<NodeModule> modules) =>
@@ -130,30 +130,6 @@ public sealed record CommandLine(
     private static string FormatSectionPrefixes(IEnumerable<NodeModule> modules) =>
         string.Join(
             ", ", modules.SelectMany(module => module.Sections).Select(section => section.Prefix).Prepend("akka."));
-
-    private static (string Name, string Value) ReadOption(
-        IReadOnlyList<string> arguments, Dictionary<string, string> options, ref int position)
-    {
-        var argument = arguments[position];
-        var equals = argument.IndexOf('=');
-        if (argument.StartsWith("--", StringComparison.Ordinal) && equals > 0)
-        {
-            return (argument[..equals], argument[(equals + 1)..]);
-        }
-
-        if (argument != "--config" && argument != "--set" && !options.ContainsKey(argument))
-        {
-            return (argument, "");
-        }
-
-        position++;
-        if (position >= arguments.Count)
-        {
-            throw new StartupException($"The option {argument} needs a value. Try: milena --help");
-        }
-
-        return (argument, arguments[position]);
-    }
 
     private static KeyValuePair<string, string> ParseAssignment(string text)
     {

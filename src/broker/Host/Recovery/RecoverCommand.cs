@@ -1,3 +1,4 @@
+using System.CommandLine;
 using System.Net;
 using System.Text.Json;
 using Microsoft.Extensions.Logging.Abstractions;
@@ -39,6 +40,8 @@ public sealed class RecoverCommand(IReadOnlyList<NodeModule> modules) : ICommand
           --adopt-tiered              add the topics that only tiered storage has; no other cluster may still use them
           --yes                       do not ask
         """;
+
+    public IReadOnlyList<Option> Options => RecoverOptions.CreateOptions();
 
     public async Task<int> RunAsync(IReadOnlyList<string> arguments, Terminal terminal)
     {

@@ -1,3 +1,4 @@
+using System.CommandLine;
 using Milena.Host.Configuration;
 using Milena.Host.Modules;
 
@@ -17,20 +18,27 @@ internal sealed record RecoverOptions(
     private static readonly string[] NodeOptions =
         ["--config", "--data", "--cluster-listen", "--quorum-listen", "--set"];
 
+    public static IReadOnlyList<Option> CreateOptions() =>
+    [
+        .. CommandOptions.WithValues([.. NodeOptions, "--export", "--survivors"]),
+        CommandOptions.Flag("--forget"),
+        CommandOptions.Flag("--adopt-tiered"),
+        CommandOptions.Flag("--yes"),
+    ];
+
     /// <exception cref="CommandException">An option is unknown, or lacks its value.</exception>
     /// <exception cref="StartupException">The node's options are wrong.</exception>
     public static RecoverOptions Parse(IReadOnlyList<NodeModule> modules, IReadOnlyList<string> arguments)
     {
-        var parsed = new Arguments(
-            arguments, [.. NodeOptions, "--export", "--survivors"], ["--forget", "--adopt-tiered", "--yes"]);
+        var parsed = new Arguments(arguments, CreateOptions());
         parsed.NoWords();
         var nodeWords = NodeOptions.SelectMany(parsed.All, (option, value) => $"{option}={value}");
         return new RecoverOptions(
             NodeConfiguration.Load(CommandLine.Parse(modules, [.. nodeWords])),
             parsed.Find("--export"),
             [.. parsed.All("--survivors").SelectMany(files => files.Split(','))],
-            Forgets: parsed.Find("--forget") is not null,
-            AdoptsTiered: parsed.Find("--adopt-tiered") is not null,
-            IsConfirmed: parsed.Find("--yes") is not null);
+            Forgets: parsed.Has("--forget"),
+            AdoptsTiered: parsed.Has("--adopt-tiered"),
+            IsConfirmed: parsed.Has("--yes"));
     }
 }

@@ -1,15 +1,14 @@
 using System.CommandLine;
 using System.CommandLine.Parsing;
-using System.Text.RegularExpressions;
 
 namespace Milena.Cli.Completion;
 
 /// <summary>Finds completions for a partly typed command line.</summary>
 /// <param name="groups">Creates the command group for a first word; returns null if there is none.</param>
 /// <param name="first">The words that may follow the program's name.</param>
-/// <param name="others">Commands that parse their own arguments. Their options are taken from their help text.</param>
+/// <param name="others">The commands outside the groups.</param>
 /// <param name="start">What the program does without a command.</param>
-internal sealed partial class Completer(
+internal sealed class Completer(
     Func<string, Command?> groups, IReadOnlyList<Suggestion> first, IReadOnlyList<ICommand> others, ICommand? start)
 {
     /// <param name="line">The command line from the program's name up to the cursor.</param>
@@ -37,7 +36,7 @@ internal sealed partial class Completer(
 
         if (words.Count == 0 || words[0].StartsWith('-') || words[0] == start?.Name)
         {
-            return SuggestOptionsFromHelp(start);
+            return SuggestOptions(start?.Options ?? []);
         }
 
         foreach (var command in others)
@@ -45,7 +44,7 @@ internal sealed partial class Completer(
             var nameWords = command.Name.Split(' ');
             if (nameWords.SequenceEqual(words.Take(nameWords.Length)))
             {
-                return [.. SuggestNextNameWord(words), .. SuggestOptionsFromHelp(command)];
+                return [.. SuggestNextNameWord(words), .. SuggestOptions(command.Options)];
             }
         }
 
@@ -57,7 +56,7 @@ internal sealed partial class Completer(
         return SuggestNextNameWord(words);
     }
 
-    /// <summary>The next word in the names of commands that parse their own arguments.</summary>
+    /// <summary>The next word in the names of the commands outside the groups.</summary>
     private IEnumerable<Suggestion> SuggestNextNameWord(List<string> words)
     {
         foreach (var command in others)
@@ -70,19 +69,12 @@ internal sealed partial class Completer(
         }
     }
 
-    private static IEnumerable<Suggestion> SuggestOptionsFromHelp(ICommand? command)
-    {
-        if (command is null)
-        {
-            return [];
-        }
-
-        return OptionLine().Matches(command.Help).Select(match => new Suggestion(match.Groups["name"].Value, ""));
-    }
+    private static IEnumerable<Suggestion> SuggestOptions(IEnumerable<Option> options) =>
+        options.Where(option => !option.Hidden).Select(option => new Suggestion(option.Name, option.Description ?? ""));
 
     private static IEnumerable<Suggestion> SuggestInGroup(Command group, List<string> words, string partialWord)
     {
-        var parsed = group.Parse(words, CommandTree.Parsing);
+        var parsed = group.Parse(words, Arguments.Parsing);
         var command = parsed.CommandResult.Command;
         var context = parsed.GetCompletionContext();
         var precedingOption = command.Options.FirstOrDefault(
@@ -94,8 +86,7 @@ internal sealed partial class Completer(
 
         if (partialWord.StartsWith('-'))
         {
-            return command.Options.Where(option => !option.Hidden)
-                .Select(option => new Suggestion(option.Name, option.Description ?? ""));
+            return SuggestOptions(command.Options);
         }
 
         var nextArgument = command.Arguments.FirstOrDefault(
@@ -110,10 +101,6 @@ internal sealed partial class Completer(
     private static IEnumerable<Suggestion> ToSuggestions(
         IEnumerable<System.CommandLine.Completions.CompletionItem> items) =>
         items.Select(item => new Suggestion(item.Label, item.Detail ?? ""));
-
-    /// <summary>Matches an option in a help text, such as "  -f, --file", and captures its long name.</summary>
-    [GeneratedRegex(@"^\s+(?:-\w, )?(?<name>--[a-z][a-z-]*)", RegexOptions.Multiline)]
-    private static partial Regex OptionLine();
 }
 
 /// <param name="Text">The whole word.</param>

@@ -21,7 +21,7 @@ internal sealed partial class ManualCommand(CommandTree tree) : ICommand
 
     public Task<int> RunAsync(IReadOnlyList<string> arguments, Terminal terminal)
     {
-        new Arguments(arguments).NoWords();
+        new Arguments(arguments, options: []).NoWords();
         string[] lines =
         [
             ".TH MILENA 1 \"\" Milena",

@@ -1,3 +1,4 @@
+using System.CommandLine;
 using Milena.Connect.Api;
 using Milena.Connect.Hub;
 
@@ -24,6 +25,8 @@ public abstract class ConnectCommand(PluginHost host) : ICommand
 
     public abstract string Help { get; }
 
+    public abstract IReadOnlyList<Option> Options { get; }
+
     private protected PluginHost Host => host;
 
     public async Task<int> RunAsync(IReadOnlyList<string> arguments, Terminal terminal)
@@ -43,8 +46,8 @@ public abstract class ConnectCommand(PluginHost host) : ICommand
     private protected abstract Task<int> WorkAsync(IReadOnlyList<string> arguments, Terminal terminal);
 
     /// <param name="more">The command's own options, in addition to the shared ones.</param>
-    private protected static Arguments ParseArguments(IReadOnlyList<string> arguments, params string[] more) =>
-        new(arguments, [Plugins, Data, Config, .. more]);
+    private protected static IReadOnlyList<Option> CreateOptions(params string[] more) =>
+        CommandOptions.WithValues([Plugins, Data, Config, .. more]);
 
     /// <summary>
     /// The folders from --plugins, or else those that a node with the same configuration would search.

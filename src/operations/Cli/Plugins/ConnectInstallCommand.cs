@@ -1,3 +1,4 @@
+using System.CommandLine;
 using Milena.Connect.Hub;
 using Milena.Connect.Runtime;
 
@@ -23,9 +24,11 @@ public sealed class ConnectInstallCommand(PluginHost host) : ConnectCommand(host
         Exit code: 0 it is installed, 1 it is not or a node cannot use it, 2 the arguments are wrong, 3 a feed or the worker does not respond.
         """;
 
+    public override IReadOnlyList<Option> Options => CreateOptions(Source, ClusterPackages.Option);
+
     private protected override async Task<int> WorkAsync(IReadOnlyList<string> arguments, Terminal terminal)
     {
-        var options = ParseArguments(arguments, Source, ClusterPackages.Option);
+        var options = new Arguments(arguments, Options);
         var (id, version) = SplitIdAndVersion(options.TheWord("NAME"));
         using var cluster = ClusterPackages.Open(options, terminal);
         if (cluster is not null)

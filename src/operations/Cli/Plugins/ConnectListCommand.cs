@@ -1,3 +1,4 @@
+using System.CommandLine;
 using Milena.Connect.Hub;
 using Milena.Connect.Runtime;
 
@@ -22,6 +23,8 @@ public sealed class ConnectListCommand(PluginHost host) : ConnectCommand(host)
         Exit code: 0 all can be loaded, 1 one cannot, 2 the arguments are wrong.
         """;
 
+    public override IReadOnlyList<Option> Options => CreateOptions(ClusterPackages.Option);
+
     /// <summary>Lists a plug-in's classes by the names that configurations use, and any problem with loading.</summary>
     internal static IEnumerable<string> Describe(PluginFolder folder)
     {
@@ -31,7 +34,7 @@ public sealed class ConnectListCommand(PluginHost host) : ConnectCommand(host)
 
     private protected override async Task<int> WorkAsync(IReadOnlyList<string> arguments, Terminal terminal)
     {
-        var options = ParseArguments(arguments, ClusterPackages.Option);
+        var options = new Arguments(arguments, Options);
         options.NoWords();
         using var cluster = ClusterPackages.Open(options, terminal);
         if (cluster is not null)

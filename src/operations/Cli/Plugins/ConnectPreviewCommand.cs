@@ -1,3 +1,4 @@
+using System.CommandLine;
 using System.Globalization;
 using Milena.Cli.Services;
 using Milena.Connect.Api;
@@ -31,9 +32,11 @@ public sealed class ConnectPreviewCommand(PluginHost host) : ConnectCommand(host
         Exit code: 0 the connector works, 1 its settings are wrong, it fails or it drops records, 2 the arguments are wrong.
         """;
 
+    public override IReadOnlyList<Option> Options => CreateOptions(CountOption);
+
     private protected override async Task<int> WorkAsync(IReadOnlyList<string> arguments, Terminal terminal)
     {
-        var options = ParseArguments(arguments, CountOption);
+        var options = new Arguments(arguments, Options);
         var count = ReadCount(options);
         var file = options.TheWord("FILE");
         var (settings, name) = ConnectorFile.Read(file, terminal.Errors.WriteLine);

@@ -1,3 +1,4 @@
+using System.CommandLine;
 using Milena.Connect.Hub;
 
 namespace Milena.Cli.Plugins;
@@ -20,9 +21,11 @@ public sealed class ConnectRemoveCommand(PluginHost host) : ConnectCommand(host)
         Exit code: 0 it is removed, 1 it is not there or in use, 2 the arguments are wrong.
         """;
 
+    public override IReadOnlyList<Option> Options => CreateOptions(ClusterPackages.Option);
+
     private protected override async Task<int> WorkAsync(IReadOnlyList<string> arguments, Terminal terminal)
     {
-        var options = ParseArguments(arguments, ClusterPackages.Option);
+        var options = new Arguments(arguments, Options);
         var (id, version) = SplitIdAndVersion(options.TheWord("NAME"));
         using var cluster = ClusterPackages.Open(options, terminal);
         if (cluster is not null)

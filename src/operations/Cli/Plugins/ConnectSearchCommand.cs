@@ -1,3 +1,4 @@
+using System.CommandLine;
 using Milena.Connect.Hub;
 
 namespace Milena.Cli.Plugins;
@@ -25,9 +26,12 @@ public sealed class ConnectSearchCommand(PluginHost host) : ConnectCommand(host)
         Exit code: 0 something was found, 1 nothing was, 2 the arguments are wrong, 3 nothing was found and a feed does not respond.
         """;
 
+    public override IReadOnlyList<Option> Options =>
+        CreateOptions(TypeOption, SupportOption, Source, ClusterPackages.Option);
+
     private protected override async Task<int> WorkAsync(IReadOnlyList<string> arguments, Terminal terminal)
     {
-        var options = ParseArguments(arguments, TypeOption, SupportOption, Source, ClusterPackages.Option);
+        var options = new Arguments(arguments, Options);
         var kind = ReadChoice(options, TypeOption, PluginPackage.AllKinds);
         var support = ReadChoice(options, SupportOption, [BuiltIn, Community]);
         List<PluginPackage> found = [];

@@ -1,3 +1,4 @@
+using System.CommandLine;
 using System.Net;
 using System.Runtime.InteropServices;
 using System.Text.Json;
@@ -50,9 +51,11 @@ public sealed class ConnectStandaloneCommand(PluginHost host, Func<ILoggerFactor
         Exit code: 0 it was stopped, 1 a connector or the offset file is refused, 2 the arguments are wrong, 3 the cluster does not respond.
         """;
 
+    public override IReadOnlyList<Option> Options => CommandOptions.WithValues(Plugins);
+
     private protected override async Task<int> WorkAsync(IReadOnlyList<string> arguments, Terminal terminal)
     {
-        var options = new Arguments(arguments, Plugins);
+        var options = new Arguments(arguments, Options);
         if (options.Words.Count == 0)
         {
             throw new CommandException("WORKER_FILE is missing. Try --help behind the command");

@@ -1,3 +1,4 @@
+using System.CommandLine;
 using System.Text.Json.Nodes;
 using Milena.Cli.Services;
 using Milena.Schemas;
@@ -21,9 +22,11 @@ public sealed class SchemaCheckCommand : ICommand
         Exit code: 0 it could be registered, 1 it could not, 2 the arguments are wrong, 3 the registry does not respond.
         """;
 
+    public IReadOnlyList<Option> Options => CommandOptions.WithValues(SchemaFile.Options);
+
     public async Task<int> RunAsync(IReadOnlyList<string> arguments, Terminal terminal)
     {
-        var options = new Arguments(arguments, SchemaFile.Options);
+        var options = new Arguments(arguments, Options);
         var file = SchemaFile.Read(options, terminal);
         var subject = options.Get("--subject");
         var settings = ClientSettings.Read(options.Find("--config"), terminal.Errors.WriteLine);

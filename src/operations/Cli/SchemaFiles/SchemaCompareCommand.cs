@@ -1,3 +1,4 @@
+using System.CommandLine;
 using Milena.Schemas;
 using Milena.TextFiles;
 
@@ -22,9 +23,11 @@ public sealed class SchemaCompareCommand : ICommand
         Exit code: 0 it is compatible, 1 it is not, 2 the arguments are wrong or a file is no schema.
         """;
 
+    public IReadOnlyList<Option> Options => CommandOptions.WithValues("--level", "--type", "--reference");
+
     public async Task<int> RunAsync(IReadOnlyList<string> arguments, Terminal terminal)
     {
-        var options = new Arguments(arguments, "--level", "--type", "--reference");
+        var options = new Arguments(arguments, Options);
         if (options.Words is not [var path, _, ..])
         {
             throw new CommandException("Name the new schema's FILE, and then at least one EARLIER file.");

@@ -1,3 +1,4 @@
+using System.CommandLine;
 using System.Text;
 using System.Text.Encodings.Web;
 using System.Text.Json;
@@ -28,9 +29,11 @@ public sealed class SchemaDeriveCommand : ICommand
         Exit code: 0 it is printed, 2 the arguments are wrong or no such schema fits the file.
         """;
 
+    public IReadOnlyList<Option> Options => CommandOptions.WithValues("--type", "--name");
+
     public async Task<int> RunAsync(IReadOnlyList<string> arguments, Terminal terminal)
     {
-        var options = new Arguments(arguments, "--type", "--name");
+        var options = new Arguments(arguments, Options);
         var path = options.TheWord("FILE");
         var name = options.Find("--name") ?? "Record";
         var format = SchemaFile.ParseFormat(options.Find("--type") ?? "avro");

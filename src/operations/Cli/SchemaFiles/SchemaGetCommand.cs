@@ -1,3 +1,4 @@
+using System.CommandLine;
 using System.Globalization;
 using Milena.Cli.Services;
 
@@ -21,9 +22,11 @@ public sealed class SchemaGetCommand : ICommand
         Exit code: 0 it is printed, 1 there is no such version, 2 the arguments are wrong, 3 the registry does not respond.
         """;
 
+    public IReadOnlyList<Option> Options => CommandOptions.WithValues("--registry", "--config");
+
     public async Task<int> RunAsync(IReadOnlyList<string> arguments, Terminal terminal)
     {
-        var options = new Arguments(arguments, "--registry", "--config");
+        var options = new Arguments(arguments, Options);
         var (subject, version) = SplitSubjectAndVersion(options.TheWord("SUBJECT"));
         var settings = ClientSettings.Read(options.Find("--config"), terminal.Errors.WriteLine);
         using var registry = new ServiceClient(Service.Registry, options.Find("--registry"), terminal, settings);

@@ -1,3 +1,4 @@
+using System.CommandLine;
 using System.Text.Json.Nodes;
 using Milena.Cli.Services;
 
@@ -20,9 +21,11 @@ public sealed class SchemaRegisterCommand : ICommand
         Exit code: 0 it is registered, 1 the registry refuses it, 2 the arguments are wrong, 3 the registry does not respond.
         """;
 
+    public IReadOnlyList<Option> Options => CommandOptions.WithValues(SchemaFile.Options);
+
     public async Task<int> RunAsync(IReadOnlyList<string> arguments, Terminal terminal)
     {
-        var options = new Arguments(arguments, SchemaFile.Options);
+        var options = new Arguments(arguments, Options);
         var file = SchemaFile.Read(options, terminal);
         var subject = options.Get("--subject");
         var settings = ClientSettings.Read(options.Find("--config"), terminal.Errors.WriteLine);

@@ -1,3 +1,4 @@
+using System.CommandLine;
 using System.Runtime.InteropServices;
 using System.Text;
 using Microsoft.Win32.SafeHandles;
@@ -38,12 +39,18 @@ public sealed class SqlCommand : ICommand
         To try statements without a server: milena sql test --help
         """;
 
+    public IReadOnlyList<Option> Options =>
+    [
+        .. CommandOptions.WithValues("--server", "--config", "--dialect", "--output"),
+        CommandOptions.WithValue("--execute", "-e"),
+        CommandOptions.WithValue("--file", "-f"),
+        CommandOptions.WithValue("--define", "-d"),
+    ];
+
     public async Task<int> RunAsync(IReadOnlyList<string> arguments, Terminal terminal)
     {
         ThrowIfMistypedSubcommand(arguments);
-        var options = new Arguments(
-            arguments,
-            "--server", "-e", "--execute", "-f", "--file", "--config", "--dialect", "--output", "-d", "--define");
+        var options = new Arguments(arguments, Options);
         if (FindUnexpectedWord(options.Words) is { } word)
         {
             throw new CommandException($"'{word}' is not expected. Statements stand behind -e, in quotes");
@@ -100,12 +107,12 @@ public sealed class SqlCommand : ICommand
     private static List<(TextReader Text, string? File)> ReadScripts(Arguments options, Screen screen)
     {
         List<(TextReader Text, string? File)> scripts = [];
-        foreach (var text in options.All("-e").Concat(options.All("--execute")))
+        foreach (var text in options.All("--execute"))
         {
             scripts.Add((new StringReader(text), null));
         }
 
-        foreach (var file in options.All("-f").Concat(options.All("--file")))
+        foreach (var file in options.All("--file"))
         {
             scripts.Add((new StringReader(UserFiles.ReadText(file, Comments.Sql, screen.WriteError)), file));
         }
@@ -149,7 +156,7 @@ public sealed class SqlCommand : ICommand
                 Format = ReadOutputFormat(options),
                 Dialect = ReadDialect(options),
             };
-            foreach (var variable in options.All("-d").Concat(options.All("--define")))
+            foreach (var variable in options.All("--define"))
             {
                 shell.Variables.Define(variable);
             }

@@ -1,3 +1,4 @@
+using System.CommandLine;
 using Milena.Client;
 using Milena.Client.Sql;
 using Milena.Connect.Modules;
@@ -25,6 +26,8 @@ internal sealed class DemoCommand(IReadOnlyList<NodeModule> modules) : ICommand
 
         It takes the options of milena start. Without --data, its folder is a temporary one, which is deleted at the end.
         """;
+
+    public IReadOnlyList<Option> Options => CommandLine.CreateOptions(modules);
 
     public async Task<int> RunAsync(IReadOnlyList<string> arguments, Terminal terminal)
     {

@@ -15,6 +15,9 @@ public sealed class CompletionTests(MilenaFixture milena) : CommandTest(milena),
     [InlineData("milena topic list --output ", "table", "json")]
     [InlineData("milena config describe ", "topic", "broker", "group", "loggers", "client-metrics")]
     [InlineData("milena schema compatibility a --set FORW", "FORWARD", "FORWARD_TRANSITIVE")]
+    [InlineData("milena start --node", "--node-id")]
+    [InlineData("milena sql migrations apply --n", "--next")]
+    [InlineData("milena schema derive a.json --", "--type", "--name")]
     [InlineData("milena completion --", "")]
     [InlineData("milena nothing ", "")]
     public async Task Commands_options_and_their_values_are_completed(string line, params string[] expected)

@@ -100,7 +100,7 @@ public sealed partial class DocumentedCommandTests
 
         var options = words.Where(word => OptionName().IsMatch(word) && word is not ("--help" or "-h"))
             .Select(word => word.Split('=')[0]);
-        if (CommandTree.CreateGroup(words[0])?.Parse(words, CommandTree.Parsing)
+        if (CommandTree.CreateGroup(words[0])?.Parse(words, Arguments.Parsing)
             is { CommandResult.Command: ClusterCommand command } parsed)
         {
             return options.Except(command.Options.SelectMany(option => option.Aliases.Append(option.Name)))

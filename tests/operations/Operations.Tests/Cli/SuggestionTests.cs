@@ -148,7 +148,7 @@ public sealed partial class SuggestionTests
     }
 
     private static ClusterCommand? FindClusterCommand(string name) =>
-        CommandTree.CreateGroup(name.Split(' ')[0])?.Parse(name, CommandTree.Parsing).CommandResult.Command
+        CommandTree.CreateGroup(name.Split(' ')[0])?.Parse(name, Arguments.Parsing).CommandResult.Command
         as ClusterCommand;
 
     private static async Task<string> GetUsageErrorAsync(string[] arguments)

@@ -1,3 +1,4 @@
+using System.CommandLine;
 using System.Globalization;
 using Milena.Host.Configuration;
 
@@ -25,9 +26,11 @@ public sealed class SecureAddNodeCommand(TimeProvider time) : ICommand
         An existing node keeps its settings and host names, and gets these too. To drop names, delete its node-N.pem.
         """;
 
+    public IReadOnlyList<Option> Options => CommandOptions.WithValues(IdOption, HostsOption);
+
     public async Task<int> RunAsync(IReadOnlyList<string> arguments, Terminal terminal)
     {
-        var options = new Arguments(arguments, IdOption, HostsOption);
+        var options = new Arguments(arguments, Options);
         var folder = new SecuredFolder(options.TheWord("FOLDER"));
         var id = ParseId(options.Get(IdOption));
         var hosts = HostNames.Parse(options.Get(HostsOption), HostsOption);

@@ -1,3 +1,4 @@
+using System.CommandLine;
 using System.Security.Cryptography.X509Certificates;
 using Milena.Host.Configuration;
 
@@ -34,9 +35,11 @@ public sealed class SecureChangeAuthorityCommand(TimeProvider time) : ICommand
           --step drop    remove the old CA from ca.pem
         """;
 
+    public IReadOnlyList<Option> Options => CommandOptions.WithValues(StepOption);
+
     public async Task<int> RunAsync(IReadOnlyList<string> arguments, Terminal terminal)
     {
-        var options = new Arguments(arguments, StepOption);
+        var options = new Arguments(arguments, Options);
         var folder = new SecuredFolder(options.TheWord("FOLDER"));
         var now = time.GetUtcNow();
         var result = options.Get(StepOption) switch

@@ -1,3 +1,4 @@
+using System.CommandLine;
 using Milena.Host.Configuration;
 using Milena.Wire;
 
@@ -32,9 +33,11 @@ public sealed class SecureChangePasswordCommand : ICommand
         For the passwords of users, see milena user set.
         """;
 
+    public IReadOnlyList<Option> Options => CommandOptions.WithValues(StepOption);
+
     public async Task<int> RunAsync(IReadOnlyList<string> arguments, Terminal terminal)
     {
-        var options = new Arguments(arguments, StepOption);
+        var options = new Arguments(arguments, Options);
         var folder = new SecuredFolder(options.TheWord("FOLDER"));
         var step = options.Get(StepOption);
         var nodes = folder.ListNodeFiles("properties").ConvertAll(file => ReadNodeFile(folder, file));

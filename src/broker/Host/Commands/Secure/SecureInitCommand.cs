@@ -1,3 +1,4 @@
+using System.CommandLine;
 using Milena.Host.Configuration;
 using Milena.Host.Modules;
 
@@ -27,9 +28,11 @@ public sealed class SecureInitCommand(IReadOnlyList<NodeModule> modules, TimePro
         ca.key can make more nodes: keep it where no node is. milena secure add-node and milena secure renew need it.
         """;
 
+    public IReadOnlyList<Option> Options => CommandOptions.WithValues(NodesOption, AdminOption);
+
     public async Task<int> RunAsync(IReadOnlyList<string> arguments, Terminal terminal)
     {
-        var options = new Arguments(arguments, NodesOption, AdminOption);
+        var options = new Arguments(arguments, Options);
         var folder = Path.GetFullPath(options.TheWord("FOLDER"));
         var hosts = HostNames.Parse(options.Find(NodesOption) ?? "127.0.0.1,127.0.0.1,127.0.0.1", NodesOption);
         var admin = options.Find(AdminOption) ?? "admin";

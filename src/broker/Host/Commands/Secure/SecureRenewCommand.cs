@@ -18,7 +18,7 @@ public sealed class SecureRenewCommand(TimeProvider time) : ICommand
 
     public async Task<int> RunAsync(IReadOnlyList<string> arguments, Terminal terminal)
     {
-        var folder = new SecuredFolder(new Arguments(arguments).TheWord("FOLDER"));
+        var folder = new SecuredFolder(new Arguments(arguments, options: []).TheWord("FOLDER"));
         var now = time.GetUtcNow();
         using var authority = folder.ReadAuthority();
         var nodes = folder.ListNodeFiles("pem")

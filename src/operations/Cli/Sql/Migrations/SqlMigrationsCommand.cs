@@ -1,3 +1,4 @@
+using System.CommandLine;
 using System.Globalization;
 using Milena.Client.Sql;
 
@@ -8,8 +9,6 @@ namespace Milena.Cli.Sql.Migrations;
 /// </summary>
 public sealed class SqlMigrationsCommand : ICommand
 {
-    private static readonly string[] Flags = ["--all", "-a", "--next", "-n", "--dry-run"];
-
     private static readonly string[] Subcommands =
         ["new-project", "create", "initialize-metadata", "apply", "info", "validate", "destroy-metadata"];
 
@@ -35,11 +34,20 @@ public sealed class SqlMigrationsCommand : ICommand
           --config-file FILE            of the project     (default: {MigrationProject.ConfigFile})
         """;
 
+    public IReadOnlyList<Option> Options =>
+    [
+        CommandOptions.WithValue("--config-file", "-c"),
+        CommandOptions.WithValue("--version", "-v"),
+        CommandOptions.WithValue("--until", "-u"),
+        CommandOptions.WithValue("--define", "-d"),
+        CommandOptions.Flag("--all", "-a"),
+        CommandOptions.Flag("--next", "-n"),
+        CommandOptions.Flag("--dry-run"),
+    ];
+
     public async Task<int> RunAsync(IReadOnlyList<string> arguments, Terminal terminal)
     {
-        var options = new Arguments(
-            arguments, ["--config-file", "-c", "--version", "-v", "--until", "-u", "--define", "-d"], Flags);
-        var flags = arguments.Where(Flags.Contains).ToArray();
+        var options = new Arguments(arguments, Options);
         if (options.Words is [var word, ..] && !Subcommands.Contains(word))
         {
             throw new CommandException(
@@ -55,12 +63,10 @@ public sealed class SqlMigrationsCommand : ICommand
         }
 
         var project = MigrationProject.Open(
-            options.Find("-c") ?? options.Find("--config-file") ?? MigrationProject.ConfigFile,
-            terminal.Errors.WriteLine);
+            options.Find("--config-file") ?? MigrationProject.ConfigFile, terminal.Errors.WriteLine);
         if (options.Words is ["create", var description])
         {
-            screen.WriteLine(
-                $"Created {project.AddMigration(description, ReadVersionOption(options, "-v", "--version"))}");
+            screen.WriteLine($"Created {project.AddMigration(description, ReadVersionOption(options, "--version"))}");
             return ExitCodes.Success;
         }
 
@@ -71,9 +77,7 @@ public sealed class SqlMigrationsCommand : ICommand
         {
             ["initialize-metadata"] => migrator.InitializeAsync,
             ["apply"] => () => migrator.ApplyAsync(
-                CreateMigrationSelector(options, flags),
-                [.. options.All("-d").Concat(options.All("--define"))],
-                flags.Contains("--dry-run")),
+                CreateMigrationSelector(options), [.. options.All("--define")], options.Has("--dry-run")),
             ["info"] => migrator.ShowAsync,
             ["validate"] => migrator.ValidateAsync,
             ["destroy-metadata"] => migrator.DestroyAsync,
@@ -96,14 +100,12 @@ public sealed class SqlMigrationsCommand : ICommand
     }
 
     /// <summary>Selects which of the pending versions to run.</summary>
-    private static Func<IEnumerable<Migration>, IEnumerable<Migration>> CreateMigrationSelector(
-        Arguments options, string[] flags)
+    private static Func<IEnumerable<Migration>, IEnumerable<Migration>> CreateMigrationSelector(Arguments options)
     {
-        var lastVersion = ReadVersionOption(options, "-u", "--until");
-        var onlyVersion = ReadVersionOption(options, "-v", "--version");
-        var wantsNext = flags.Contains("--next") || flags.Contains("-n");
-        var wantsAll = flags.Contains("--all") || flags.Contains("-a");
-        bool[] choices = [lastVersion is not null, onlyVersion is not null, wantsNext, wantsAll];
+        var lastVersion = ReadVersionOption(options, "--until");
+        var onlyVersion = ReadVersionOption(options, "--version");
+        var wantsNext = options.Has("--next");
+        bool[] choices = [lastVersion is not null, onlyVersion is not null, wantsNext, options.Has("--all")];
         if (choices.Count(isGiven => isGiven) > 1)
         {
             throw new CommandException("Only one of --all, --next, --until and --version can be chosen");
@@ -122,9 +124,9 @@ public sealed class SqlMigrationsCommand : ICommand
         return pending => wantsNext ? pending.Take(1) : pending;
     }
 
-    private static int? ReadVersionOption(Arguments options, params string[] names)
+    private static int? ReadVersionOption(Arguments options, string name)
     {
-        var text = names.Select(options.Find).OfType<string>().FirstOrDefault();
+        var text = options.Find(name);
         if (text is null)
         {
             return null;
