@@ -1,5 +1,6 @@
 using System.Text.Json;
 using Milena.Client.Sql;
+using Milena.Operations.Records;
 using Milena.Operations.Sql;
 
 namespace Milena.Cli.Sql;
@@ -82,7 +83,7 @@ internal sealed class ResponsePrinter(Screen screen, OutputFormat format, TableS
     {
         if (format == OutputFormat.Csv)
         {
-            screen.WriteData(string.Join('\n', rows.Prepend(headers).Select(RowPrinter.FormatCsvLine)));
+            screen.WriteData(string.Join('\n', rows.Prepend(headers).Select(new CsvFormatter().FormatLine)));
             return;
         }
 

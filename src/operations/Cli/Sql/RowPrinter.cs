@@ -35,19 +35,17 @@ internal sealed class RowPrinter(
     private TextTable? _table;
     private long _rowCount;
 
+    private CsvFormatter Csv => field ??= new CsvFormatter();
+
     /// <summary>Formats a value for table or CSV output: strings without quotes, anything else as JSON.</summary>
     public static string FormatValue(JsonElement value) =>
         value.ValueKind == JsonValueKind.String ? value.GetString()! : value.GetRawText();
-
-    /// <summary>Formats a CSV line (RFC 4180), escaping values that a spreadsheet would evaluate as formulas.</summary>
-    public static string FormatCsvLine(IEnumerable<string> values) =>
-        string.Join(',', values.Select(RecordExport.WithoutFormula).Select(QuoteCsvField));
 
     public void Write(SqlRow row)
     {
         if (format == OutputFormat.Csv && _rowCount == 0)
         {
-            screen.WriteData(FormatCsvLine(_headers));
+            screen.WriteData(Csv.FormatLine(_headers));
         }
 
         _rowCount++;
@@ -58,8 +56,8 @@ internal sealed class RowPrinter(
         }
         else if (format == OutputFormat.Csv)
         {
-            screen.WriteData(
-                FormatCsvLine(values.Select(value => value.ValueKind == JsonValueKind.Null ? "" : FormatValue(value))));
+            var cells = values.Select(value => value.ValueKind == JsonValueKind.Null ? "" : FormatValue(value));
+            screen.WriteData(Csv.FormatLine(cells));
         }
         else if (_table is not null)
         {
@@ -92,7 +90,7 @@ internal sealed class RowPrinter(
     {
         if (format == OutputFormat.Csv && _rowCount == 0)
         {
-            screen.WriteData(FormatCsvLine(_headers));
+            screen.WriteData(Csv.FormatLine(_headers));
         }
         else if (format == OutputFormat.Table)
         {
@@ -103,17 +101,6 @@ internal sealed class RowPrinter(
 
             screen.WriteLine(_rowCount == 1 ? "1 row" : $"{_rowCount} rows");
         }
-    }
-
-    private static string QuoteCsvField(string value)
-    {
-        if (!value.AsSpan().ContainsAny("\",\r\n"))
-        {
-            return value;
-        }
-
-        var escaped = value.Replace("\"", "\"\"", StringComparison.Ordinal);
-        return $"\"{escaped}\"";
     }
 
     private void StartTableFromSample(bool hasAllRows)

@@ -8,13 +8,6 @@ namespace Milena.Operations.Records;
 /// <summary>Formats records as JSON Lines or CSV.</summary>
 public static class RecordExport
 {
-    public const string CsvHead = "partition,offset,time,key,value,headers\r\n";
-
-    /// <summary>
-    /// The characters that start a formula in a spreadsheet. The last four are their full-width forms.
-    /// </summary>
-    private const string FormulaStarts = "=+-@\uff1d\uff0b\uff0d\uff20";
-
     private static readonly JsonWriterOptions NonValidatingOptions = new()
     {
         Encoder = RecordDecoder.PlainJson.Encoder,
@@ -69,70 +62,36 @@ public static class RecordExport
     }
 
     /// <summary>
-    /// The record as a row under <see cref="CsvHead"/>. No text in it becomes a formula when a spreadsheet opens the
-    /// file.
+    /// A header and a row for each record, without line endings. No text in them becomes a formula when a spreadsheet
+    /// opens the file.
     /// </summary>
-    public static string CsvLine(ShownRecord record)
+    public static IEnumerable<string> CsvLines(IEnumerable<ShownRecord> records)
     {
-        var key = FormatCsvCell(FormatKeyWithWindow(RestoreWholeKey(record.Key)));
-        var value = FormatCsvCell(record.Value?.Text);
-        var headers = FormatCsvCell(
-            string.Join('\n', record.Headers.Select(header => $"{header.Name}={header.Value}")));
-        return string.Create(
-            CultureInfo.InvariantCulture,
-            $"{record.Partition},{record.Offset},{FormatTime(record.Time)},{key},{value},{headers}\r\n");
+        var csv = new CsvFormatter();
+        yield return csv.FormatLine(["partition", "offset", "time", "key", "value", "headers"]);
+        foreach (var record in records)
+        {
+            csv.Add(record.Partition.ToString(CultureInfo.InvariantCulture));
+            csv.Add(record.Offset.ToString(CultureInfo.InvariantCulture));
+            csv.Add(FormatTime(record.Time));
+            AddCsvCell(csv, FormatKeyWithWindow(RestoreWholeKey(record.Key)));
+            AddCsvCell(csv, record.Value?.Text);
+            AddCsvCell(csv, string.Join('\n', record.Headers.Select(header => $"{header.Name}={header.Value}")));
+            yield return csv.TakeLine();
+        }
     }
 
-    /// <summary>Escapes a string so that no spreadsheet treats it as a formula. Numbers stay unchanged.</summary>
-    /// <remarks>
-    /// An apostrophe is put before a character that would start a formula. The same is done after semicolons and tabs:
-    /// many locales and import settings split cells there, so a cell may begin inside the string.
-    /// </remarks>
-    public static string WithoutFormula(string text)
+    private static void AddCsvCell(CsvFormatter csv, string? text)
     {
-        if (IsNumber(text))
+        if (string.IsNullOrEmpty(text) || CsvFormatter.IsNumber(text))
         {
-            return text;
+            csv.Add(text ?? "");
         }
-
-        var escaped = new StringBuilder(text.Length + 8);
-        var isCellStart = true;
-        foreach (var character in text)
+        else
         {
-            if (isCellStart && FormulaStarts.Contains(character))
-            {
-                escaped.Append('\'');
-            }
-
-            var isSeparator = character is ';' or '\t' or '\r' or '\n';
-            var isLeadingFiller = isCellStart && (character == '"' || char.IsWhiteSpace(character));
-            isCellStart = isSeparator || isLeadingFiller;
-            escaped.Append(character);
+            csv.AddQuoted(text);
         }
-
-        return escaped.ToString();
     }
-
-    internal static string FormatCsvCell(string? text)
-    {
-        if (string.IsNullOrEmpty(text))
-        {
-            return "";
-        }
-
-        if (IsNumber(text))
-        {
-            return text;
-        }
-
-        return $"\"{WithoutFormula(text).Replace("\"", "\"\"", StringComparison.Ordinal)}\"";
-    }
-
-    private static bool IsNumber(string text) => double.TryParse(
-        text,
-        NumberStyles.AllowLeadingSign | NumberStyles.AllowDecimalPoint | NumberStyles.AllowExponent,
-        CultureInfo.InvariantCulture,
-        out _);
 
     private static void WritePart(Utf8JsonWriter json, string name, ShownPart? part)
     {

@@ -27,6 +27,7 @@ public sealed partial class ResultFile
     private readonly ResultFormat _format;
     private readonly IReadOnlyList<SqlColumn> _columns;
     private readonly List<string> _members = [];
+    private readonly CsvFormatter _csv = new();
 
     internal ResultFile(Stream output, ResultFormat format, IReadOnlyList<SqlColumn> columns)
     {
@@ -47,8 +48,13 @@ public sealed partial class ResultFile
 
         if (format == ResultFormat.Csv)
         {
+            foreach (var column in columns)
+            {
+                AddCsvText(column.Name);
+            }
+
             // Spreadsheets recognize UTF-8 by the byte order mark.
-            Write($"\uFEFF{string.Join(',', columns.Select(column => FormatCsvText(column.Name)))}\r\n");
+            Write($"\uFEFF{_csv.TakeLine()}\r\n");
         }
         else
         {
@@ -76,7 +82,7 @@ public sealed partial class ResultFile
         HasCutValues |= row.Any(value => value?.Length > maxLength);
         if (_format == ResultFormat.Csv)
         {
-            Write($"{string.Join(',', row.Zip(_columns, FormatCsvCell))}\r\n");
+            WriteCsvRow(row);
         }
         else
         {
@@ -98,21 +104,24 @@ public sealed partial class ResultFile
         Write(_format == ResultFormat.Json ? "\n]\n" : "");
     }
 
-    private static string FormatCsvCell(string? value, SqlColumn column)
+    private void WriteCsvRow(IReadOnlyList<string?> row)
     {
-        if (value is null)
+        foreach (var (value, column) in row.Zip(_columns))
         {
-            return "";
+            if (value is null || IsNumber(value, column))
+            {
+                _csv.Add(value ?? "");
+            }
+            else
+            {
+                AddCsvText(value);
+            }
         }
 
-        return IsNumber(value, column) ? value : FormatCsvText(value);
+        Write($"{_csv.TakeLine()}\r\n");
     }
 
-    private static string FormatCsvText(string text)
-    {
-        var escaped = ChangedAsNumber().IsMatch(text) ? $"'{text}" : RecordExport.WithoutFormula(text);
-        return $"\"{escaped.Replace("\"", "\"\"", StringComparison.Ordinal)}\"";
-    }
+    private void AddCsvText(string text) => _csv.AddQuoted(ChangedAsNumber().IsMatch(text) ? $"'{text}" : text);
 
     private static string FormatJsonValue(string? value, SqlColumn column)
     {

@@ -17,8 +17,27 @@ public sealed class ExportTests
     [InlineData("a=1", "\"a=1\"")]
     [InlineData("say \"hi\", then", "\"say \"\"hi\"\", then\"")]
     [InlineData(null, "")]
-    public void No_cell_becomes_a_formula(string? text, string cell) =>
-        Assert.Equal(cell, RecordExport.FormatCsvCell(text));
+    public void No_cell_becomes_a_formula(string? text, string cell)
+    {
+        var value = text is null ? null : new ShownPart(PartFormat.Text, text, text.Length);
+        var record = new ShownRecord("orders", 1, 2, DateTimeOffset.UnixEpoch, null, value, [], 10);
+
+        Assert.Equal(
+            ["partition,offset,time,key,value,headers", $"1,2,1970-01-01T00:00:00.000Z,,{cell},"],
+            RecordExport.CsvLines([record]));
+    }
+
+    [Fact]
+    public void A_CSV_line_has_quotes_only_where_it_needs_them()
+    {
+        var csv = new CsvFormatter();
+
+        Assert.Equal(
+            "'=1+1,\"'@SUM(1,2)\",-5,-1.5E+20,a=1,\"a\nb\",",
+            csv.FormatLine(["=1+1", "@SUM(1,2)", "-5", "-1.5E+20", "a=1", "a\nb", ""]));
+        Assert.Equal("", new CsvFormatter().FormatLine([""]));
+        Assert.Equal("", new CsvFormatter().FormatLine([]));
+    }
 
     [Fact]
     public void A_record_is_one_line_of_JSON_in_which_objects_stay_objects()

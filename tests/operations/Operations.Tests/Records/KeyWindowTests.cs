@@ -22,7 +22,7 @@ public sealed class KeyWindowTests
         var record = await DecodeAsync(hex);
         Assert.Contains(
             $"\"key\":\"{hex}\",\"windowKey\":\"{key}\",\"window\":\"{window}\"", RecordExport.JsonLine(record));
-        Assert.Contains($"\"{hex}\"", RecordExport.CsvLine(record));
+        Assert.Contains($"\"{hex}\"", RecordExport.CsvLines([record]).Last());
     }
 
     [Theory]
@@ -48,7 +48,7 @@ public sealed class KeyWindowTests
         Assert.Equal(json, key.Text);
         Assert.NotNull(key.Window);
         var masked = await DecodeAsync(hex, registry: registry, masks: new([], ["counts-changelog:city"]));
-        Assert.DoesNotMatch($"Lima|{Lima}", RecordExport.JsonLine(masked) + RecordExport.CsvLine(masked));
+        Assert.DoesNotMatch($"Lima|{Lima}", RecordExport.JsonLine(masked) + RecordExport.CsvLines([masked]).Last());
     }
 
     [Fact]

@@ -95,12 +95,6 @@ public sealed class ResultFormatTests : ShellTest
     }
 
     [Fact]
-    public void No_value_in_CSV_becomes_a_formula_and_numbers_stay_numbers() =>
-        Assert.Equal(
-            "'=1+1,\"'@SUM(1,2)\",-5,-1.5E+20,a=1,",
-            RowPrinter.FormatCsvLine(["=1+1", "@SUM(1,2)", "-5", "-1.5E+20", "a=1", ""]));
-
-    [Fact]
     public async Task Non_query_results_are_printed_as_tables_and_messages()
     {
         await TypeAsync("CREATE STREAM widgets; DESCRIBE widgets;");
