@@ -1,71 +1,70 @@
-using System.Diagnostics;
+using Spectre.Console;
 
 namespace Milena.Cli;
 
-/// <summary>A progress bar that is redrawn on one line.</summary>
-internal sealed class Progress(Terminal terminal, string label, long total) : IDisposable
+/// <summary>A progress bar on standard error, if that is a screen. It appears with the first report.</summary>
+internal sealed class Progress(Terminal terminal, string label) : IDisposable
 {
-    private const int Width = 30;
+    private Bar? _bar;
 
-    private static readonly TimeSpan RedrawInterval = TimeSpan.FromMilliseconds(100);
-
-    private readonly long _startedAt = Stopwatch.GetTimestamp();
-    private long _lastDrawnAt;
-    private int _lineLength;
-    private bool _isFull;
-
-    /// <summary>The amount of work. It may grow.</summary>
-    public long Total { get; set; } = total;
-
-    /// <param name="done">The work done, in the unit of the total.</param>
-    public void Report(long done)
+    /// <param name="total">The amount of work. It may grow.</param>
+    public void Report(long done, long total)
     {
-        if (!terminal.HasScreen)
+        if (terminal.HasScreen)
         {
-            return;
-        }
-
-        var wasDrawnRecently = _lastDrawnAt != 0 && Stopwatch.GetElapsedTime(_lastDrawnAt) < RedrawInterval;
-        var hasJustFilled = done >= Total && !_isFull;
-        _isFull = done >= Total;
-        if (wasDrawnRecently && !hasJustFilled)
-        {
-            return;
-        }
-
-        _lastDrawnAt = Stopwatch.GetTimestamp();
-        var fractionDone = Total > 0 ? Math.Clamp((double)done / Total, 0, 1) : 1;
-        var filled = (int)(fractionDone * Width);
-        var bar = new string('#', filled) + new string('.', Width - filled);
-        var timeLeft = EstimateTimeLeft(fractionDone);
-        var estimate = timeLeft > TimeSpan.Zero ? $"  {timeLeft:g} left" : "";
-        OverwriteLine($"{label}  [{bar}] {fractionDone:P0}{estimate}");
-    }
-
-    /// <summary>Erases the bar, so that results begin on a clean line.</summary>
-    public void Dispose()
-    {
-        if (_lineLength > 0)
-        {
-            OverwriteLine("");
-            terminal.Errors.Write('\r');
+            _bar ??= new Bar(terminal.Errors, label);
+            _bar.Update(done, total);
         }
     }
 
-    private TimeSpan EstimateTimeLeft(double fractionDone)
+    /// <summary>Erases the bar until the next report, so that other output begins on a clean line.</summary>
+    public void Hide()
     {
-        if (fractionDone is <= 0 or >= 1)
-        {
-            return TimeSpan.Zero;
-        }
-
-        var elapsedSeconds = Stopwatch.GetElapsedTime(_startedAt).TotalSeconds;
-        return TimeSpan.FromSeconds(Math.Ceiling(elapsedSeconds * (1 - fractionDone) / fractionDone));
+        _bar?.Erase();
+        _bar = null;
     }
 
-    private void OverwriteLine(string line)
+    public void Dispose() => Hide();
+
+    /// <summary>The library redraws the bar on its own thread, until the task that it was given ends.</summary>
+    private sealed class Bar
     {
-        terminal.Errors.Write($"\r{line.PadRight(_lineLength)}");
-        _lineLength = line.Length;
+        private readonly TaskCompletionSource _erased = new();
+        private readonly Task _drawing;
+        private ProgressTask? _task;
+
+        public Bar(TextWriter screen, string label)
+        {
+            var console = AnsiConsole.Create(new AnsiConsoleSettings
+            {
+                Out = new AnsiConsoleOutput(screen),
+                // Otherwise the bar would depend on whether standard input and output are redirected.
+                Interactive = InteractionSupport.Yes,
+            });
+            _drawing = console.Progress()
+                .AutoClear(true)
+                .Columns(
+                    new TaskDescriptionColumn(),
+                    new ProgressBarColumn(),
+                    new PercentageColumn(),
+                    new RemainingTimeColumn())
+                .StartAsync(context =>
+                {
+                    _task = context.AddTask(Markup.Escape(label));
+                    return _erased.Task;
+                });
+        }
+
+        public void Update(long done, long total)
+        {
+            _task?.MaxValue = Math.Max(total, 1);
+            _task?.Value = done;
+        }
+
+        public void Erase()
+        {
+            _erased.SetResult();
+            _drawing.GetAwaiter().GetResult();
+        }
     }
 }

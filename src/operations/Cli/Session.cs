@@ -121,7 +121,7 @@ internal sealed class Session : IAsyncDisposable
 
     /// <summary>Creates a progress bar, which is shown only on an interactive terminal.</summary>
     /// <param name="total">The amount of work, in any unit.</param>
-    public Progress Progress(string what, long total) => new(Terminal, what, total);
+    public Progress Progress(string what) => new(Terminal, what);
 
     public ValueTask DisposeAsync()
     {

@@ -23,7 +23,7 @@ internal static class BackupCommands
             session => TranslateErrorsAsync(async () =>
         {
             using var store = target.Open(session);
-            using var progress = new LateProgress(session, "Copying");
+            using var progress = session.Progress("Copying");
             var backup = new ClusterBackup(session.Client, store)
             {
                 IncludesPasswords = !session.Has(topics),
@@ -32,7 +32,7 @@ internal static class BackupCommands
             var result = await backup
                 .RunAsync(TopicCommands.CreateNameMatcher(session.Get(topics)), progress.Report, session.Stopped)
                 .ConfigureAwait(false);
-            progress.Dispose();
+            progress.Hide();
             var totalBytes = result.Manifest.Topics
                 .SelectMany(topic => topic.Partitions)
                 .SelectMany(partition => partition.Files)
@@ -81,7 +81,7 @@ internal static class BackupCommands
             "restore", "write a backup into a cluster", session => TranslateErrorsAsync(async () =>
             {
                 using var store = source.Open(session);
-                using var progress = new LateProgress(session, session.Get(dryRun) ? "Checking" : "Restoring");
+                using var progress = session.Progress(session.Get(dryRun) ? "Checking" : "Restoring");
                 var printedRisks = new List<string>();
                 var options = new RestoreOptions(
                     TopicCommands.CreateNameMatcher(session.Get(topics)),
@@ -102,7 +102,7 @@ internal static class BackupCommands
                 var result = await new ClusterRestore(session.Client, store)
                     .RunAsync(options, progress.Report, session.Stopped)
                     .ConfigureAwait(false);
-                progress.Dispose();
+                progress.Hide();
                 var content =
                     $"{ErrorText.Count(result.Records, "record")} of {ErrorText.Count(result.Topics, "topic")}";
                 var summary = options.CheckOnly
@@ -155,27 +155,5 @@ internal static class BackupCommands
         {
             session.Terminal.Errors.WriteLine(SafeText.Line(note));
         }
-    }
-
-    /// <summary>A progress bar that is created on the first report, because the total is unknown until then.</summary>
-    private sealed class LateProgress(Session session, string label) : IDisposable
-    {
-        private Progress? _bar;
-
-        public void Report(long done, long total)
-        {
-            _bar ??= session.Progress(label, total);
-            _bar.Total = total;
-            _bar.Report(done);
-        }
-
-        /// <summary>Removes the bar until the next report.</summary>
-        public void Hide()
-        {
-            _bar?.Dispose();
-            _bar = null;
-        }
-
-        public void Dispose() => Hide();
     }
 }

@@ -41,7 +41,7 @@ internal static class BenchCommands
                     session.Settings.With(Options.ParseAssignments(session.Get(settings)!)).Producer);
                 // Send one record before measuring, so that the producer already knows the leaders.
                 await producer.SendAsync(name, null, values[0], cancellation: session.Stopped).ConfigureAwait(false);
-                var latencies = new Latencies(total);
+                var latencies = new Latencies();
                 var run = new ProduceRun(producer, name, values, latencies);
                 var sending = run.RunAsync(total, session.Get(rate), session.Stopped);
                 if (!session.Output.IsJson)
@@ -72,7 +72,7 @@ internal static class BenchCommands
     private static void PrintProduceResult(Session session, Latencies latencies, int valueBytes)
     {
         var sent = latencies.Total();
-        var percentiles = latencies.Percentiles(0.5, 0.95, 0.99, 0.999);
+        var percentiles = latencies.Percentiles(50, 95, 99, 99.9);
         var megabytesPerSecond = sent.RecordsPerSecond * valueBytes / Megabyte;
         var line = string.Create(
             CultureInfo.InvariantCulture,
@@ -125,7 +125,7 @@ internal static class BenchCommands
                 var bytes = 0L;
                 var timeToFirstBatch = TimeSpan.Zero;
                 var availableRecords = endOffsets.Sum(end => end.Value - (startOffsets[end.Key.Partition].Offset ?? 0));
-                using var progress = session.Progress("Reading", Math.Min(maxRecords, availableRecords));
+                using var progress = session.Progress("Reading");
                 while (recordsRead < maxRecords && endOffsets.Count > 0)
                 {
                     foreach (var record in await consumer.NextBatchAsync(session.Stopped).ConfigureAwait(false))
@@ -139,7 +139,7 @@ internal static class BenchCommands
                         timeToFirstBatch = Stopwatch.GetElapsedTime(start);
                     }
 
-                    progress.Report(recordsRead);
+                    progress.Report(recordsRead, Math.Min(maxRecords, availableRecords));
                     foreach (var partition in endOffsets.Keys.Where(
                         partition => consumer.Position(partition) >= endOffsets[partition]).ToList())
                     {
@@ -147,7 +147,7 @@ internal static class BenchCommands
                     }
                 }
 
-                progress.Dispose();
+                progress.Hide();
                 var elapsed = Stopwatch.GetElapsedTime(start);
                 var megabytes = bytes / Megabyte;
                 var fetchTime = elapsed - timeToFirstBatch;
@@ -197,20 +197,20 @@ internal static class BenchCommands
                 consumer.Assign(
                     ends.ToDictionary(end => new TopicPartition(name, end.Key), end => end.Value.Offset ?? 0));
                 await SendAndReadAsync(producer, consumer, name, values[0], session.Stopped).ConfigureAwait(false);
-                var latencies = new Latencies(total);
-                using var progress = session.Progress("Measuring", total);
+                var latencies = new Latencies();
+                using var progress = session.Progress("Measuring");
                 for (long i = 0; i < total; i++)
                 {
                     var sentAt = Stopwatch.GetTimestamp();
                     await SendAndReadAsync(producer, consumer, name, values[i % values.Length], session.Stopped)
                         .ConfigureAwait(false);
                     latencies.Add(sentAt);
-                    progress.Report(i + 1);
+                    progress.Report(i + 1, total);
                 }
 
-                progress.Dispose();
+                progress.Hide();
                 var summary = latencies.Total();
-                var percentiles = latencies.Percentiles(0.5, 0.99, 0.999);
+                var percentiles = latencies.Percentiles(50, 99, 99.9);
                 if (!session.Output.IsJson)
                 {
                     session.Terminal.Output.WriteLine(FormatInvariant($"Avg latency: {summary.AverageMs:0.0000} ms"));

@@ -1,37 +1,31 @@
 using System.Diagnostics;
+using HdrHistogram;
 
 namespace Milena.Cli.Bench;
 
-/// <summary>Collects the latencies of records, in total and for the current report window. Thread-safe.</summary>
-/// <param name="records">
-/// The expected number of records. If there are very many, only every nth latency is kept for the percentiles.
-/// </param>
-internal sealed class Latencies(long records)
+/// <summary>
+/// Collects the latencies of records to three digits, in total and for the current report window. Thread-safe.
+/// </summary>
+internal sealed class Latencies
 {
-    private const int MaxSamples = 1 << 20;
     private const double TicksPerMs = TimeSpan.TicksPerMillisecond;
 
-    private readonly long _sampleInterval = Math.Max(1, (records + MaxSamples - 1) / MaxSamples);
-    private readonly long[] _samples = new long[Math.Min(records, MaxSamples) + 1];
     private readonly Lock _lock = new();
-    private Part _total = new(Stopwatch.GetTimestamp());
-    private Part _window = new(Stopwatch.GetTimestamp());
+    private readonly LongHistogram _total = CreateHistogram();
+    private readonly LongHistogram _window = CreateHistogram();
+    private readonly long _startedAt = Stopwatch.GetTimestamp();
+    private long _windowStartedAt = Stopwatch.GetTimestamp();
 
     /// <param name="startTimestamp">
     /// The <see cref="Stopwatch"/> timestamp at which the record was due to be sent.
     /// </param>
     public void Add(long startTimestamp)
     {
-        var ticks = Stopwatch.GetElapsedTime(startTimestamp).Ticks;
+        var ticks = Math.Clamp(Stopwatch.GetElapsedTime(startTimestamp).Ticks, 0, _total.HighestTrackableValue);
         lock (_lock)
         {
-            if (_total.Count % _sampleInterval == 0)
-            {
-                _samples[_total.Count / _sampleInterval] = ticks;
-            }
-
-            _total.Add(ticks);
-            _window.Add(ticks);
+            _total.RecordValue(ticks);
+            _window.RecordValue(ticks);
         }
     }
 
@@ -40,8 +34,9 @@ internal sealed class Latencies(long records)
     {
         lock (_lock)
         {
-            var window = _window.Summarize();
-            _window = new Part(Stopwatch.GetTimestamp());
+            var window = Summarize(_window, _windowStartedAt);
+            _window.Reset();
+            _windowStartedAt = Stopwatch.GetTimestamp();
             return window;
         }
     }
@@ -51,46 +46,33 @@ internal sealed class Latencies(long records)
     {
         lock (_lock)
         {
-            return _total.Summarize();
+            return Summarize(_total, _startedAt);
         }
     }
 
-    /// <param name="quantiles">Ascending fractions below 1, such as 0.99 for the 99th percentile.</param>
-    /// <returns>The latency in milliseconds at each quantile.</returns>
-    public double[] Percentiles(params double[] quantiles)
+    /// <param name="percentiles">From 0 to 100. At least one latency must have been added.</param>
+    /// <returns>The latency in milliseconds at each percentile.</returns>
+    public double[] Percentiles(params double[] percentiles)
     {
         lock (_lock)
         {
-            var count = (int)((_total.Count + _sampleInterval - 1) / _sampleInterval);
-            var sorted = _samples[..count];
-            Array.Sort(sorted);
-            return [.. quantiles.Select(quantile => count == 0 ? 0 : sorted[(int)(quantile * count)] / TicksPerMs)];
+            return [.. percentiles.Select(percentile => _total.GetValueAtPercentile(percentile) / TicksPerMs)];
         }
+    }
+
+    private static LongHistogram CreateHistogram() => new(TimeSpan.TicksPerDay, numberOfSignificantValueDigits: 3);
+
+    private static Summary Summarize(LongHistogram ticks, long startTimestamp)
+    {
+        var elapsed = Stopwatch.GetElapsedTime(startTimestamp);
+        return ticks.TotalCount == 0
+            ? new Summary(Records: 0, elapsed, AverageMs: 0, MaxMs: 0)
+            : new Summary(ticks.TotalCount, elapsed, ticks.GetMean() / TicksPerMs, ticks.GetMaxValue() / TicksPerMs);
     }
 
     /// <param name="AverageMs">The average latency of a record.</param>
     internal readonly record struct Summary(long Records, TimeSpan Elapsed, double AverageMs, double MaxMs)
     {
         public double RecordsPerSecond => Records / Elapsed.TotalSeconds;
-    }
-
-    /// <summary>The count, sum and maximum of the latencies in one period.</summary>
-    private struct Part(long startTimestamp)
-    {
-        private long _sum;
-        private long _max;
-
-        public long Count { get; private set; }
-
-        public void Add(long ticks)
-        {
-            Count++;
-            _sum += ticks;
-            _max = Math.Max(_max, ticks);
-        }
-
-        public readonly Summary Summarize() =>
-            new(Count, Stopwatch.GetElapsedTime(startTimestamp), Count == 0 ? 0 : _sum / TicksPerMs / Count, _max
-                / TicksPerMs);
     }
 }

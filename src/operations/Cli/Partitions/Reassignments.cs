@@ -190,11 +190,11 @@ internal static class Reassignments
 
     private static async Task WaitForReassignmentsAsync(Session session, List<TopicPartition> partitions)
     {
-        using var progress = session.Progress("Moving", partitions.Count);
+        using var progress = session.Progress("Moving");
         while (await session.Admin.ListReassignmentsAsync(partitions, session.Stopped).ConfigureAwait(false)
             is { Count: > 0 } moving)
         {
-            progress.Report(partitions.Count - moving.Count);
+            progress.Report(partitions.Count - moving.Count, partitions.Count);
             await Task.Delay(PollInterval, session.Stopped).ConfigureAwait(false);
         }
     }

@@ -1,6 +1,5 @@
-using System.Globalization;
 using System.Text;
-using PrettyPrompt.Highlighting;
+using Milena.Cli.Tables;
 
 namespace Milena.Cli.Sql;
 
@@ -57,11 +56,8 @@ internal sealed class TextTable
 
     public string FormatRow(IReadOnlyList<string> values) => FormatRow(values, isHead: false);
 
-    /// <summary>How many columns of a terminal a text takes.</summary>
-    private static int MeasureWidth(string text) => new FormattedString(text).GetUnicodeWidth();
-
     private static int MeasureColumn(string header, IReadOnlyList<IReadOnlyList<string>> sample, int column) =>
-        sample.Select(row => row[column]).Prepend(header).Max(value => MeasureWidth(SafeText.Line(value)));
+        sample.Select(row => row[column]).Prepend(header).Max(value => TextWidth.Of(SafeText.Line(value)));
 
     private string FormatRow(IReadOnlyList<string> values, bool isHead)
     {
@@ -76,10 +72,10 @@ internal sealed class TextTable
                 var part = line < cells[column].Count ? cells[column][line] : "";
                 if (lines < cells[column].Count)
                 {
-                    part = $"{WrapText(part, _widths[column] - Ellipsis.Length)[0]}{Ellipsis}";
+                    part = $"{TextWidth.Wrap(part, _widths[column] - Ellipsis.Length)[0]}{Ellipsis}";
                 }
 
-                var blanks = new string(' ', Math.Max(0, _widths[column] - MeasureWidth(part)));
+                var blanks = new string(' ', Math.Max(0, _widths[column] - TextWidth.Of(part)));
                 if (column > 0)
                 {
                     text.Append(Separator);
@@ -104,37 +100,8 @@ internal sealed class TextTable
     }
 
     /// <summary>In a file or pipe, a value that is longer than those of the sample overflows its column.</summary>
-    private List<string> WrapCell(string text, int column) => _hasWidthLimit ? WrapText(text, _widths[column]) : [text];
-
-    /// <summary>Splits a string into parts no wider than a column, never within a character.</summary>
-    private static List<string> WrapText(string text, int width)
-    {
-        if (text.Length <= width && MeasureWidth(text) <= width)
-        {
-            return [text];
-        }
-
-        var parts = new List<string>();
-        var start = 0;
-        var partWidth = 0;
-        for (var position = 0; position < text.Length;)
-        {
-            var length = StringInfo.GetNextTextElementLength(text, position);
-            var characterWidth = MeasureWidth(text.Substring(position, length));
-            if (partWidth + characterWidth > width && position > start)
-            {
-                parts.Add(text[start..position]);
-                start = position;
-                partWidth = 0;
-            }
-
-            partWidth += characterWidth;
-            position += length;
-        }
-
-        parts.Add(text[start..]);
-        return parts;
-    }
+    private List<string> WrapCell(string text, int column) =>
+        _hasWidthLimit ? TextWidth.Wrap(text, _widths[column]) : [text];
 
     /// <summary>Shrinks the widest columns first, so that narrow ones keep their values on one line.</summary>
     private void FitColumnWidths(int availableWidth, bool fillWidth)

@@ -118,30 +118,3 @@ internal sealed class Table<T>(IEnumerable<T> rows, params IReadOnlyList<Column<
         json.WriteEndObject();
     }
 }
-
-/// <summary>How many columns of a terminal a text takes.</summary>
-internal static class TextWidth
-{
-    public static int Of(string text)
-    {
-        var width = text.Length;
-        foreach (var character in text)
-        {
-            // East Asian characters take two columns. So do most characters outside the BMP, which already count as two
-            // chars.
-            if (IsEastAsianWide(character))
-            {
-                width++;
-            }
-        }
-
-        return width;
-    }
-
-    private static bool IsEastAsianWide(char character) => character
-        is (>= '\u1100' and <= '\u115F') // Hangul Jamo
-        or (>= '\u2E80' and <= '\uA4CF') // CJK radicals to Yi
-        or (>= '\uAC00' and <= '\uD7A3') // Hangul syllables
-        or (>= '\uF900' and <= '\uFAFF') // CJK compatibility ideographs
-        or (>= '\uFF00' and <= '\uFF60'); // Fullwidth forms
-}

@@ -5,25 +5,19 @@ namespace Milena.Operations.Tests.Cli;
 
 public sealed class ProgressTests
 {
-    private const int Reports = 10_000;
-
     [Theory]
-    [InlineData(1)]
-    [InlineData(Reports)]
-    public void A_bar_that_has_been_full_is_not_redrawn_for_each_report(int laterTotal)
+    [InlineData(true)]
+    [InlineData(false)]
+    public void A_bar_is_drawn_only_on_a_screen_and_its_label_is_no_markup(bool hasScreen)
     {
-        using var screen = new StringWriter();
-        using var bar = new Progress(new Terminal(TextWriter.Null, screen) { HasScreen = true }, "Copying", total: 1);
-        bar.Report(1);
-
-        bar.Total = laterTotal;
-        for (var done = 2; done <= Reports; done++)
+        using var errors = new StringWriter();
+        using (var bar = new Progress(new Terminal(TextWriter.Null, errors) { HasScreen = hasScreen }, "[red]"))
         {
-            bar.Report(done);
+            bar.Report(1, total: 1);
+            bar.Hide();
+            bar.Report(1, total: 4);
         }
 
-        var drawn = screen.ToString().Split('\r', StringSplitOptions.RemoveEmptyEntries);
-        Assert.InRange(drawn.Length, 1, Reports / 2);
-        Assert.Contains("100", drawn[^1], StringComparison.Ordinal);
+        Assert.Equal(hasScreen, errors.ToString().Contains("[red]", StringComparison.Ordinal));
     }
 }
