@@ -1,6 +1,6 @@
-using System.Globalization;
 using System.Text.Encodings.Web;
 using System.Text.Json;
+using Rfc6901Pointer = Json.Pointer.JsonPointer;
 
 namespace Milena.Connectors.Http;
 
@@ -16,15 +16,15 @@ internal sealed class JsonPointer
         Encoder = JavaScriptEncoder.UnsafeRelaxedJsonEscaping,
     };
 
-    private readonly string[] _segments;
+    private readonly Rfc6901Pointer _pointer;
 
-    private JsonPointer(string text, string[] segments)
+    private JsonPointer(string text, Rfc6901Pointer pointer)
     {
         Text = text;
-        _segments = segments;
+        _pointer = pointer;
     }
 
-    public static JsonPointer Root { get; } = new("/", []);
+    public static JsonPointer Root { get; } = new("/", Rfc6901Pointer.Empty);
 
     public string Text { get; }
 
@@ -35,35 +35,15 @@ internal sealed class JsonPointer
         return text switch
         {
             "" or "/" => Root,
-            ['/', ..] => new JsonPointer(text, [.. text[1..].Split('/').Select(UnescapeSegment)]),
+            ['/', ..] when Rfc6901Pointer.TryParse(text, out var pointer) => new JsonPointer(text, pointer),
+            ['/', ..] => throw new ConfigException($"'{text}' is no JSON pointer: write ~ as ~0, and / as ~1."),
             _ => throw new ConfigException(
                 $"'{text}' is no JSON pointer: it begins with a slash, as in /{text.Replace('.', '/')}."),
         };
     }
 
     /// <returns>The element at this pointer, or null if it does not exist.</returns>
-    public JsonElement? Find(JsonElement json)
-    {
-        foreach (var segment in _segments)
-        {
-            if (json.ValueKind == JsonValueKind.Object && json.TryGetProperty(segment, out var member))
-            {
-                json = member;
-            }
-            else if (json.ValueKind == JsonValueKind.Array
-                && int.TryParse(segment, NumberStyles.None, CultureInfo.InvariantCulture, out var index)
-                && index < json.GetArrayLength())
-            {
-                json = json[index];
-            }
-            else
-            {
-                return null;
-            }
-        }
-
-        return json;
-    }
+    public JsonElement? Find(JsonElement json) => _pointer.Evaluate(json);
 
     /// <exception cref="ConnectException">
     /// Nothing is at the pointer. The message describes what the JSON has.
@@ -79,9 +59,6 @@ internal sealed class JsonPointer
         JsonValueKind.String => json.GetString(),
         _ => JsonSerializer.Serialize(json, Compact),
     };
-
-    private static string UnescapeSegment(string segment) =>
-        segment.Replace("~1", "/", StringComparison.Ordinal).Replace("~0", "~", StringComparison.Ordinal);
 
     private static string DescribeContent(JsonElement json) => json.ValueKind switch
     {
