@@ -6,6 +6,8 @@ using System.Text.Json.Serialization.Metadata;
 using Milena.Client;
 using Milena.Model;
 using Milena.Platform;
+using Polly;
+using Polly.Retry;
 
 namespace Milena.Schemas.Serdes;
 
@@ -19,6 +21,7 @@ internal sealed class RegistryConnection : IDisposable
     private readonly Server[] _servers;
     private readonly SchemaRegistryOptions _options;
     private readonly HttpClient _http;
+    private readonly ResiliencePipeline<bool> _rounds;
 
     /// <summary>The index of the server that responded last.</summary>
     private volatile int _lastServerIndex;
@@ -27,6 +30,7 @@ internal sealed class RegistryConnection : IDisposable
     public RegistryConnection(string urls, SchemaRegistryOptions options)
     {
         _options = options;
+        _rounds = CreateRounds(options);
         _servers = [.. urls.Split(',', StringSplitOptions.TrimEntries | StringSplitOptions.RemoveEmptyEntries)
             .Select(url => Server.Parse(url, urls, options.BasicAuth))];
         if (_servers.Length == 0)
@@ -66,17 +70,21 @@ internal sealed class RegistryConnection : IDisposable
         var first = _lastServerIndex;
         var candidates = Enumerable.Range(0, _servers.Length).Select(i => (first + i) % _servers.Length).ToList();
         var failures = new Dictionary<int, RegistryException>();
-        var backoff = _options.RetryBackoff;
-        for (var round = 0; ; round++)
+        T? response = null;
+        await _rounds.ExecuteAsync(TryEachServerAsync, cancellation).ConfigureAwait(false);
+        return response ?? throw CombineFailures([.. failures.Values]);
+
+        // Returns whether another round may help.
+        async ValueTask<bool> TryEachServerAsync(CancellationToken stop)
         {
             foreach (var index in candidates.ToList())
             {
-                var (result, failure, timedOut) = await TrySendAsync(_servers[index], path, body, type, cancellation)
-                    .ConfigureAwait(false);
-                if (result is not null)
+                (response, var failure, var timedOut) =
+                    await TrySendAsync(_servers[index], path, body, type, stop).ConfigureAwait(false);
+                if (response is not null)
                 {
                     _lastServerIndex = index;
-                    return result;
+                    return false;
                 }
 
                 failures[index] = failure!;
@@ -86,27 +94,38 @@ internal sealed class RegistryConnection : IDisposable
                 }
             }
 
-            if (candidates.Count == 0 || round >= _options.Retries)
-            {
-                var allFailures = failures.Values.ToList();
-                // Milena.Streams does not know RegistryException. It retries if an inner exception is a retriable
-                // client error, so add one as the cause.
-                var cause = new ClientException(
-                    ErrorCode.NetworkException,
-                    "No server of the registry could respond.",
-                    new AggregateException(allFailures));
-                throw new RegistryException(
-                    allFailures[^1].ErrorCode,
-                    string.Join(" ", allFailures.Select(exception => exception.Message)),
-                    cause);
-            }
-
-            await Task.Delay(backoff, _options.Time, cancellation).ConfigureAwait(false);
-            backoff *= 2;
+            return candidates.Count > 0;
         }
     }
 
     public void Dispose() => _http.Dispose();
+
+    private static ResiliencePipeline<bool> CreateRounds(SchemaRegistryOptions options)
+    {
+        if (options.Retries <= 0)
+        {
+            return ResiliencePipeline<bool>.Empty;
+        }
+
+        var retry = new RetryStrategyOptions<bool>
+        {
+            ShouldHandle = new PredicateBuilder<bool>().HandleResult(true),
+            MaxRetryAttempts = options.Retries,
+            BackoffType = DelayBackoffType.Exponential,
+            Delay = options.RetryBackoff,
+        };
+        return new ResiliencePipelineBuilder<bool> { TimeProvider = options.Time }.AddRetry(retry).Build();
+    }
+
+    private static RegistryException CombineFailures(List<RegistryException> failures)
+    {
+        // Milena.Streams does not know RegistryException. It retries if an inner exception is a retriable client
+        // error, so add one as the cause.
+        var cause = new ClientException(
+            ErrorCode.NetworkException, "No server of the registry could respond.", new AggregateException(failures));
+        return new RegistryException(
+            failures[^1].ErrorCode, string.Join(" ", failures.Select(failure => failure.Message)), cause);
+    }
 
     /// <returns>The response, or a failure of this server after which another server may still respond.</returns>
     /// <exception cref="RegistryException">The registry refuses the request.</exception>

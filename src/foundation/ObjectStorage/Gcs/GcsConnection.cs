@@ -3,6 +3,8 @@ using System.Net.Http.Headers;
 using System.Text.Json;
 using Google.Apis.Auth.OAuth2;
 using Google.Apis.Auth.OAuth2.Responses;
+using Polly;
+using Polly.Retry;
 
 namespace Milena.ObjectStorage;
 
@@ -16,12 +18,10 @@ internal sealed class GcsConnection(GcsSettings settings, GcsSettingNames names)
 
     private const string Scope = "https://www.googleapis.com/auth/devstorage.read_write";
     private const int MaxKeyBytes = 64 << 10;
-    private const int MaxBackoffDoublings = 7;
     private const int MaxMessageLength = 300;
 
-    private static readonly TimeSpan MinBackoff = TimeSpan.FromMilliseconds(200);
-
     private readonly HttpClient _http = settings.CreateHttpClient();
+    private readonly ResiliencePipeline _retries = CreateRetries(settings.Retries);
     private volatile ITokenAccess? _credential;
 
     public string Where { get; } = $"the bucket '{settings.Bucket}' at {settings.Url ?? "Google Cloud Storage"}";
@@ -46,30 +46,33 @@ internal sealed class GcsConnection(GcsSettings settings, GcsSettingNames names)
 
     public void Dispose() => _http.Dispose();
 
-    private async Task<HttpResponseMessage> SendWithRetriesAsync(
+    private static ResiliencePipeline CreateRetries(int retries)
+    {
+        if (retries <= 0)
+        {
+            return ResiliencePipeline.Empty;
+        }
+
+        var options = new RetryStrategyOptions
+        {
+            ShouldHandle = new PredicateBuilder().Handle<StoreException>(error => error.IsTemporary),
+            MaxRetryAttempts = retries,
+            BackoffType = DelayBackoffType.Exponential,
+            Delay = TimeSpan.FromMilliseconds(200),
+            MaxDelay = TimeSpan.FromSeconds(25),
+        };
+        return new ResiliencePipelineBuilder().AddRetry(options).Build();
+    }
+
+    private Task<HttpResponseMessage> SendWithRetriesAsync(
         Func<HttpRequestMessage> createRequest, HttpCompletionOption until, CancellationToken cancellation)
     {
-        for (var retries = 0; ; retries++)
-        {
-            try
-            {
-                // This call only translates errors. The caller applies one timeout to all attempts together.
-                return await Deadline
-                    .RunWithTimeoutAsync(
-                        stop => SendAsync(createRequest, until, stop),
-                        least: null,
-                        bytes: 0,
-                        Where,
-                        TranslateError,
-                        cancellation)
-                    .ConfigureAwait(false);
-            }
-            catch (StoreException e) when (e.IsTemporary && retries < settings.Retries)
-            {
-                var backoff = MinBackoff * (1 << Math.Min(retries, MaxBackoffDoublings));
-                await Task.Delay(backoff, cancellation).ConfigureAwait(false);
-            }
-        }
+        return _retries.ExecuteAsync(SendOnceAsync, cancellation).AsTask();
+
+        // This call only translates errors. The caller applies one timeout to all attempts together.
+        ValueTask<HttpResponseMessage> SendOnceAsync(CancellationToken attempt) =>
+            new(Deadline.RunWithTimeoutAsync(
+                stop => SendAsync(createRequest, until, stop), least: null, bytes: 0, Where, TranslateError, attempt));
     }
 
     private static string ParseErrorMessage(string body)
