@@ -1,5 +1,7 @@
 using System.Buffers;
 using System.IO.Pipelines;
+using System.Net.ServerSentEvents;
+using System.Runtime.CompilerServices;
 using System.Text;
 
 namespace Milena.RestProxy.V3.Consuming;
@@ -14,55 +16,52 @@ internal sealed class EventStream(PipeWriter output, RecordSource source, Record
 {
     private const int FlushBytes = 32 << 10;
 
-    public async Task WriteAsync(IReadOnlyList<ConsumedRecord<byte[], byte[]>> records, CancellationToken cancellation)
-    {
-        foreach (var record in records)
-        {
-            source.MarkDelivered(record);
-            WriteId();
-            output.Write("data: "u8);
-            await text.WriteAsync(record, output, cancellation);
-            output.Write("\n\n"u8);
-            if (output.UnflushedBytes > FlushBytes)
-            {
-                await FlushAsync(cancellation);
-            }
-        }
+    /// <summary>Collects events, because each write to the pipe's stream is sent on its own.</summary>
+    private readonly BufferedStream _buffer = new(output.AsStream(leaveOpen: true), FlushBytes);
 
-        await FlushAsync(cancellation);
-    }
+    public Task WriteAsync(IReadOnlyList<ConsumedRecord<byte[], byte[]>> records, CancellationToken cancellation) =>
+        SendAsync(CreateEventsAsync(records, cancellation), cancellation);
+
+    /// <summary>Writes an event that is not a record.</summary>
+    public Task WriteAsync(string kind, ReadOnlyMemory<byte> json, CancellationToken cancellation) =>
+        SendAsync(new[] { new SseItem<ReadOnlyMemory<byte>>(json, kind) }.ToAsyncEnumerable(), cancellation);
 
     /// <summary>Writes a comment, which shows the client and any proxies that the stream is alive.</summary>
     /// <remarks>
     /// The id is sent too, so that a client that has received no record yet reconnects at its starting position. An id
-    /// alone is not an event.
+    /// alone is not an event, so <see cref="SseFormatter"/> cannot write it.
     /// </remarks>
     public async Task WriteHeartbeatAsync(CancellationToken cancellation)
     {
-        output.Write(":\n"u8);
-        if (source.NextOffsets.Count > 0)
-        {
-            WriteId();
-        }
-
-        output.Write("\n"u8);
+        var id = source.NextOffsets.Count > 0 ? $"id: {Offsets.Format(source.NextOffsets)}\n" : "";
+        await _buffer.WriteAsync(Encoding.ASCII.GetBytes($":\n{id}\n"), cancellation);
         await FlushAsync(cancellation);
     }
 
-    /// <summary>Writes an event that is not a record.</summary>
-    /// <param name="json">The event's data. Must not contain line breaks.</param>
-    public async Task WriteAsync(string kind, ReadOnlyMemory<byte> json, CancellationToken cancellation)
+    /// <remarks>An event's data is valid until the next event is read.</remarks>
+    private async IAsyncEnumerable<SseItem<ReadOnlyMemory<byte>>> CreateEventsAsync(
+        IReadOnlyList<ConsumedRecord<byte[], byte[]>> records, [EnumeratorCancellation] CancellationToken cancellation)
     {
-        output.Write(Encoding.ASCII.GetBytes($"event: {kind}\ndata: "));
-        output.Write(json.Span);
-        output.Write("\n\n"u8);
-        await FlushAsync(cancellation);
+        var json = new ArrayBufferWriter<byte>();
+        foreach (var record in records)
+        {
+            source.MarkDelivered(record);
+            json.ResetWrittenCount();
+            await text.WriteAsync(record, json, cancellation);
+            yield return new(json.WrittenMemory) { EventId = Offsets.Format(source.NextOffsets) };
+        }
     }
 
-    private void WriteId() => output.Write(Encoding.ASCII.GetBytes($"id: {Offsets.Format(source.NextOffsets)}\n"));
+    private async Task SendAsync(IAsyncEnumerable<SseItem<ReadOnlyMemory<byte>>> events, CancellationToken cancellation)
+    {
+        await SseFormatter.WriteAsync(events, _buffer, (item, data) => data.Write(item.Data.Span), cancellation);
+        await FlushAsync(cancellation);
+    }
 
     private async ValueTask FlushAsync(CancellationToken cancellation)
     {
+        await _buffer.FlushAsync(cancellation);
+        // Only the pipe tells whether its reader has ended.
         var result = await output.FlushAsync(cancellation);
         if (result.IsCompleted)
         {

@@ -12,10 +12,9 @@ internal static class DocumentEndpoint
     public static void Map(IEndpointRouteBuilder routes)
     {
         // Build it on the first request, when all routes are mapped.
-        var document = new Lazy<byte[]>(
-            () => OpenApiDocument.Write(
-                routes.DataSources.SelectMany(source => source.Endpoints).OfType<RouteEndpoint>()));
-        routes.MapMethods("/v3/openapi.json", [HttpMethods.Get], context => context.WriteAsync(document.Value))
+        var document = new Lazy<Task<byte[]>>(() => ApiDocument.WriteAsync(routes));
+        routes.MapMethods(
+                "/v3/openapi.json", [HttpMethods.Get], async context => await context.WriteAsync(await document.Value))
             .WithMetadata(new RouteDoc("This document."));
     }
 }
