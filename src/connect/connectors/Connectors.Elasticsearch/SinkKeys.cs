@@ -355,7 +355,13 @@ internal static class SinkKeys
             return "It must name a server";
         }
 
-        return urls.Any(url => ParseAddress(url) is null) ? "An address looks like http://host:9200" : null;
+        var schemes = urls.Select(url => ParseAddress(url)?.Scheme).Distinct().ToList();
+        if (schemes.Contains(null))
+        {
+            return "An address looks like http://host:9200";
+        }
+
+        return schemes.Count > 1 ? "All addresses must begin with https://, or all with http://" : null;
     }
 
     private static string? FindStreamNameProblem(string text)

@@ -24,6 +24,31 @@ public sealed class MockEngineSinkTests : SearchSinkTests
     }
 
     [Fact]
+    public async Task A_redirect_is_not_followed()
+    {
+        await using var sink = await StartAsync();
+        Engine.Faults.Enqueue(_ => new TestResponse("", 307, null, ("Location", "/elsewhere")));
+
+        var error = await Assert.ThrowsAsync<ConnectException>(async () =>
+        {
+            await sink.PutAsync(Record("orders", 0, "a", ("n", 1L)));
+            await sink.FlushAsync();
+        });
+
+        Assert.Contains("307", error.Message, StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public void Addresses_with_and_without_TLS_cannot_be_mixed()
+    {
+        var settings = new Dictionary<string, string?> { ["connection.url"] = "https://127.0.0.1:1,127.0.0.1:2" };
+
+        var error = Assert.Throws<ConfigException>(() => new ElasticsearchSinkConnector().Config.Parse(settings));
+
+        Assert.Contains("https://", error.Message, StringComparison.Ordinal);
+    }
+
+    [Fact]
     public async Task Conflicting_and_incomplete_settings_are_reported()
     {
         var connector = new ElasticsearchSinkConnector();

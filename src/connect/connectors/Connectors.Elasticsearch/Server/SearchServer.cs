@@ -1,12 +1,12 @@
-using System.IO.Compression;
 using System.Net;
-using System.Net.Http.Headers;
 using System.Net.Security;
 using System.Security.Cryptography.X509Certificates;
 using System.Text;
 using System.Text.Json;
+using Elastic.Transport;
 using Milena.Platform;
 using Milena.Wire;
+using HttpMethod = System.Net.Http.HttpMethod;
 
 namespace Milena.Connectors.Elasticsearch;
 
@@ -21,23 +21,25 @@ internal readonly record struct Response(HttpStatusCode Status, byte[] Body, str
 internal sealed class SearchServer : IDisposable
 {
     private const int MaxReasonLength = 500;
+    private const int MaxPartLength = 64 * 1024;
 
-    private readonly HttpClient _http;
+    private static readonly string[] RetryHeaders = ["Retry-After", "Date"];
+    private static readonly RequestConfiguration BulkRequest = new() { ContentType = "application/x-ndjson" };
+
+    private readonly HttpMessageHandler _handler;
+    private readonly DistributedTransport _transport;
     private readonly Uri[] _urls;
-    private readonly bool _compresses;
     private readonly int _retries;
     private readonly TimeSpan _backoff;
     private readonly TimeSpan _responseTimeout;
-
-    /// <summary>The index of the address in use. It advances when that address does not respond.</summary>
-    private int _currentUrlIndex;
+    private volatile Uri _lastUrl;
 
     /// <exception cref="ConfigException">The certificates cannot be read.</exception>
     public SearchServer(ConfigValues config)
     {
         _urls = [.. config.GetList(SinkKeys.Urls).Select(url => SinkKeys.ParseAddress(url)!)];
-        _currentUrlIndex = Random.Shared.Next(_urls.Length);
-        _compresses = config.GetBoolean(SinkKeys.Compression);
+        _lastUrl = _urls[0];
+        var compresses = config.GetBoolean(SinkKeys.Compression);
         _retries = config.GetInt(SinkKeys.Retries);
         _backoff = config.GetMs(SinkKeys.Backoff);
         var handlerOptions = new HttpHandlerOptions
@@ -45,25 +47,34 @@ internal sealed class SearchServer : IDisposable
             ConnectTimeout = ToTimeout(config.GetInt(SinkKeys.ConnectTimeout), forever: 0),
             IdleTimeout = ToTimeout(config.GetInt(SinkKeys.IdleTime), forever: -1),
             ConnectionLifetime = Timeout.InfiniteTimeSpan,
-            Decompression = _compresses ? DecompressionMethods.GZip : DecompressionMethods.None,
+            Decompression = compresses ? DecompressionMethods.GZip : DecompressionMethods.None,
             Proxy = CreateProxy(config),
             UsesSystemProxy = false,
             Tls = CreateTlsOptions(config),
         };
         _responseTimeout = ToTimeout(config.GetInt(SinkKeys.ReadTimeout), forever: 0);
-        _http = HttpClientFactory.CreateClient(
-            handlerOptions, new HttpClientOptions { Timeout = Timeout.InfiniteTimeSpan });
-        if (config.Find(SinkKeys.User) is { Length: > 0 } user)
+        _handler = HttpClientFactory.CreateHandler(handlerOptions);
+        var invoker = new HttpRequestInvoker((_, _) => _handler);
+        _transport = new DistributedTransport(new TransportConfiguration(new StaticNodePool(_urls), invoker)
         {
-            _http.DefaultRequestHeaders.Authorization =
-                new AuthenticationHeaderValue(
-                    "Basic",
-                    Convert.ToBase64String(Encoding.UTF8.GetBytes($"{user}:{config.GetString(SinkKeys.Secret)}")));
-        }
+            Authentication = config.Find(SinkKeys.User) is { Length: > 0 } user
+                ? new BasicAuthentication(user, config.GetString(SinkKeys.Secret))
+                : null,
+            EnableHttpCompression = compresses,
+            ResponseHeadersToParse = new HeadersList(RetryHeaders),
+            DisablePings = true,
+            // The library would retry without a pause, and never after a 429.
+            MaxRetries = 0,
+            // Its timeout includes the upload. Only a chunked body is written as it is sent, and shows its progress.
+            RequestTimeout = TimeSpan.FromMilliseconds(int.MaxValue),
+            TransferEncodingChunked = true,
+            // Otherwise it would dispose the handler after some minutes.
+            DnsRefreshTimeout = Timeout.InfiniteTimeSpan,
+        });
     }
 
-    /// <summary>The address in use, for messages.</summary>
-    public string Name => FormatAddress(Volatile.Read(ref _currentUrlIndex));
+    /// <summary>The address of the last request, for messages.</summary>
+    public string Name => FormatAddress(_lastUrl);
 
     /// <returns>Null where the user has no certificates of their own.</returns>
     /// <exception cref="ConfigException">A setting is wrong, or a file cannot be read.</exception>
@@ -116,51 +127,46 @@ internal sealed class SearchServer : IDisposable
     {
         while (true)
         {
-            var current = Volatile.Read(ref _currentUrlIndex);
-            var name = FormatAddress(current);
-            string problem;
-            Exception? cause = null;
-            var retryAfter = TimeSpan.Zero;
-            try
+            using var deadline = CancellationTokenSource.CreateLinkedTokenSource(cancellation);
+            var (url, result, error) = await SendOnceAsync(method, path, body, deadline);
+            var server = Array.Find(_urls, known => url is not null && known.IsBaseOf(url)) ?? _lastUrl;
+            _lastUrl = server;
+            var name = FormatAddress(server);
+            if (result is not { } response)
             {
-                var response = await SendOnceAsync(method, new Uri(_urls[current], path), body, cancellation);
-                if (response.Status == HttpStatusCode.Unauthorized)
-                {
-                    throw new ConnectException(
-                        $"{name} refuses the user ({SinkKeys.User}, {SinkKeys.Secret}): {response.Reason}");
-                }
-
-                if (response.Status == HttpStatusCode.Forbidden)
-                {
-                    throw new ConnectException($"{name} does not allow {method} {path}: {response.Reason}");
-                }
-
-                if (!HttpRetry.IsTemporary((int)response.Status))
-                {
-                    return response;
-                }
-
-                problem = $"{name} cannot serve the request: {response.Reason.TrimEnd('.')}.";
-                // With several addresses, the next try goes to a server that has not asked for a pause.
-                retryAfter = _urls.Length == 1 ? response.RetryAfter : TimeSpan.Zero;
-            }
-            catch (OperationCanceledException e) when (!cancellation.IsCancellationRequested)
-            {
-                cause = e;
-                problem = $"{name} does not respond in time ({SinkKeys.ConnectTimeout}, {SinkKeys.ReadTimeout}).";
-            }
-            catch (Exception e) when (e is HttpRequestException or IOException)
-            {
-                cause = e;
-                problem = $"{name} does not respond: {e.GetBaseException().Message.TrimEnd('.')}.";
+                cancellation.ThrowIfCancellationRequested();
+                var cause = error?.GetBaseException();
+                var problem = deadline.IsCancellationRequested || cause is TimeoutException or TaskCanceledException
+                    ? $"{name} does not respond in time ({SinkKeys.ConnectTimeout}, {SinkKeys.ReadTimeout})."
+                    : $"{name} does not respond: {cause?.Message.TrimEnd('.')}.";
+                await retries.PauseAsync(problem, cause, retryAfter: TimeSpan.Zero, cancellation);
+                continue;
             }
 
-            Interlocked.CompareExchange(ref _currentUrlIndex, (current + 1) % _urls.Length, current);
-            await retries.PauseAsync(problem, cause, retryAfter, cancellation);
+            if (response.Status == HttpStatusCode.Unauthorized)
+            {
+                throw new ConnectException(
+                    $"{name} refuses the user ({SinkKeys.User}, {SinkKeys.Secret}): {response.Reason}");
+            }
+
+            if (response.Status == HttpStatusCode.Forbidden)
+            {
+                throw new ConnectException($"{name} does not allow {method} {path}: {response.Reason}");
+            }
+
+            if (!HttpRetry.IsTemporary((int)response.Status))
+            {
+                return response;
+            }
+
+            // With several addresses, the next try goes to a server that has not asked for a pause.
+            var retryAfter = _urls.Length == 1 ? response.RetryAfter : TimeSpan.Zero;
+            var overload = $"{name} cannot serve the request: {response.Reason.TrimEnd('.')}.";
+            await retries.PauseAsync(overload, cause: null, retryAfter, cancellation);
         }
     }
 
-    public void Dispose() => _http.Dispose();
+    public void Dispose() => _handler.Dispose();
 
     private static WebProxy? CreateProxy(ConfigValues config)
     {
@@ -178,45 +184,64 @@ internal sealed class SearchServer : IDisposable
         return proxy;
     }
 
-    private string FormatAddress(int index) => _urls[index].ToString().TrimEnd('/');
+    private static string FormatAddress(Uri url) => url.ToString().TrimEnd('/');
 
     private static TimeSpan ToTimeout(int ms, int forever) =>
         ms == forever ? Timeout.InfiniteTimeSpan : TimeSpan.FromMilliseconds(ms);
 
-    private async Task<Response> SendOnceAsync(
-        HttpMethod method, Uri url, ReadOnlyMemory<byte> body, CancellationToken cancellation)
+    /// <returns>The address that the library has chosen, and either the response or why there is none.</returns>
+    private async Task<(Uri? Url, Response? Response, Exception? Error)> SendOnceAsync(
+        HttpMethod method, string path, ReadOnlyMemory<byte> body, CancellationTokenSource deadline)
     {
-        using var deadline = CancellationTokenSource.CreateLinkedTokenSource(cancellation);
         deadline.CancelAfter(_responseTimeout);
-        using var request = new HttpRequestMessage(method, url);
-        if (!body.IsEmpty)
+        try
         {
-            var payload = _compresses ? Compress(body) : body;
-            request.Content = new SentBytes(payload, () => deadline.CancelAfter(_responseTimeout));
-            var isBulk = url.AbsolutePath.EndsWith("/_bulk", StringComparison.Ordinal);
-            var mediaType = isBulk ? "application/x-ndjson" : "application/json";
-            request.Content.Headers.ContentType = new MediaTypeHeaderValue(mediaType);
-            if (_compresses)
+            var result = await _transport.RequestAsync<BytesResponse>(
+                new EndpointPath(Enum.Parse<Elastic.Transport.HttpMethod>(method.Method), path),
+                body.IsEmpty ? null : CreateContent(body, deadline),
+                configureActivity: null,
+                path.StartsWith("_bulk?", StringComparison.Ordinal) ? BulkRequest : null,
+                deadline.Token);
+            var call = result.ApiCallDetails;
+            if (call.HttpStatusCode is not { } code)
             {
-                request.Content.Headers.ContentEncoding.Add("gzip");
+                return (call.Uri, Response: null, call.OriginalException);
+            }
+
+            var status = (HttpStatusCode)code;
+            var reason = code is >= 200 and < 300 ? "" : ParseErrorReason(status, result.Body);
+            return (call.Uri, new Response(status, result.Body, reason, ReadRetryAfter(call)), Error: null);
+        }
+        catch (TransportException e)
+        {
+            return (e.Endpoint?.Uri, Response: null, e);
+        }
+    }
+
+    /// <summary>Each part extends the deadline, so that a slow link is not taken for a dead server.</summary>
+    private PostData CreateContent(ReadOnlyMemory<byte> body, CancellationTokenSource deadline) =>
+        PostData.StreamHandler(body, (bytes, stream) => stream.Write(bytes.Span), async (bytes, stream, cancellation) =>
+        {
+            for (var position = 0; position < bytes.Length; position += MaxPartLength)
+            {
+                var part = bytes.Slice(position, Math.Min(MaxPartLength, bytes.Length - position));
+                await stream.WriteAsync(part, cancellation);
+                deadline.CancelAfter(_responseTimeout);
+            }
+        });
+
+    private static TimeSpan ReadRetryAfter(ApiCallDetails call)
+    {
+        using var response = new HttpResponseMessage();
+        foreach (var name in RetryHeaders)
+        {
+            if (call.TryGetHeader(name, out var values))
+            {
+                response.Headers.TryAddWithoutValidation(name, values);
             }
         }
 
-        using var response = await _http.SendAsync(request, deadline.Token);
-        var result = await response.Content.ReadAsByteArrayAsync(deadline.Token);
-        var reason = response.IsSuccessStatusCode ? "" : ParseErrorReason(response.StatusCode, result);
-        return new Response(response.StatusCode, result, reason, HttpRetry.RetryAfterOf(response));
-    }
-
-    private static ReadOnlyMemory<byte> Compress(ReadOnlyMemory<byte> body)
-    {
-        using var stream = new MemoryStream();
-        using (var gzip = new GZipStream(stream, CompressionLevel.Fastest))
-        {
-            gzip.Write(body.Span);
-        }
-
-        return stream.ToArray();
+        return HttpRetry.RetryAfterOf(response);
     }
 
     /// <summary>
