@@ -15,15 +15,25 @@ public sealed class CompletionTests(MilenaFixture milena) : CommandTest(milena),
     [InlineData("milena topic list --output ", "table", "json")]
     [InlineData("milena config describe ", "topic", "broker", "group", "loggers", "client-metrics")]
     [InlineData("milena schema compatibility a --set FORW", "FORWARD", "FORWARD_TRANSITIVE")]
-    [InlineData("milena start --node", "--node-id")]
-    [InlineData("milena sql migrations apply --n", "--next")]
-    [InlineData("milena schema derive a.json --", "--type", "--name")]
     [InlineData("milena completion --", "")]
     [InlineData("milena nothing ", "")]
     public async Task Commands_options_and_their_values_are_completed(string line, params string[] expected)
     {
         var run = await Run.OfAsync(["complete", line]);
         Assert.Equal(expected.Where(text => text.Length > 0), run.Lines.Select(found => found.Split('\t')[0]));
+    }
+
+    [Theory]
+    [InlineData("milena start --node", "--node-id")]
+    [InlineData("milena sql migrations apply --n", "--next")]
+    [InlineData("milena schema derive a.json --", "--type", "--name")]
+    public async Task Declared_options_are_completed_outside_the_groups(string line, params string[] expected)
+    {
+        using var output = new StringWriter();
+
+        await new CommandList(NodeModules.All, "").RunAsync(["complete", line], new Terminal(output, output));
+
+        Assert.Equal(expected, output.ToString().TrimEnd().Split('\n'));
     }
 
     [Fact]

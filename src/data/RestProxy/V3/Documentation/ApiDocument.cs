@@ -76,7 +76,7 @@ internal static class ApiDocument
             route.RoutePattern,
             new EndpointSummaryAttribute(doc.Summary),
             new TagsAttribute(path.StartsWith("/v3", StringComparison.Ordinal) ? "v3" : "v2"),
-            DescribeSuccess(doc, mediaTypes),
+            new ProducesResponseTypeMetadata(doc.Status, doc.Response ?? typeof(void), mediaTypes),
         ];
         if (doc.Body is { } body)
         {
@@ -84,17 +84,6 @@ internal static class ApiDocument
         }
 
         return new RouteEndpoint(route.RequestDelegate, route.RoutePattern, route.Order, new(metadata), path);
-    }
-
-    private static ProducesResponseTypeMetadata DescribeSuccess(RouteDoc doc, string[] mediaTypes)
-    {
-        if (doc.Response is null)
-        {
-            return new(doc.Status, typeof(void)) { Description = "Done." };
-        }
-
-        var description = doc.IsStream ? "One object for each record." : "The response.";
-        return new(doc.Status, doc.Response, mediaTypes) { Description = description };
     }
 
     /// <summary>Adds the parameters and the errors. Handlers have no signature that would show them.</summary>
@@ -109,6 +98,11 @@ internal static class ApiDocument
             .. doc.Query.Select(parameter => DescribeParameter(parameter, ParameterLocation.Query)),
             .. doc.Headers.Select(header => DescribeParameter(header, ParameterLocation.Header)),
         ];
+
+        if (doc.IsStream)
+        {
+            operation.Responses![$"{doc.Status}"].Description = "One object for each record.";
+        }
 
         var errorName = NameSchema(typeof(ErrorBody));
         context.Document!.AddComponent(
