@@ -23,6 +23,19 @@ public sealed class CompletionTests(MilenaFixture milena) : CommandTest(milena),
         Assert.Equal(expected.Where(text => text.Length > 0), run.Lines.Select(found => found.Split('\t')[0]));
     }
 
+    [Theory]
+    [InlineData("milena start --node", "--node-id")]
+    [InlineData("milena sql migrations apply --n", "--next")]
+    [InlineData("milena schema derive a.json --", "--type", "--name")]
+    public async Task Declared_options_are_completed_outside_the_groups(string line, params string[] expected)
+    {
+        using var output = new StringWriter();
+
+        await new CommandList(NodeModules.All, "").RunAsync(["complete", line], new Terminal(output, output));
+
+        Assert.Equal(expected, output.ToString().TrimEnd().Split('\n'));
+    }
+
     [Fact]
     public async Task Topic_names_are_completed_from_the_cluster_given_by_the_server_option()
     {
