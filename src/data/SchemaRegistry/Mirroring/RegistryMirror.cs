@@ -106,7 +106,7 @@ public sealed class RegistryMirror
             notes.Add(new SchemaNote(version.Subject, text));
         }
 
-        notes.AddRange(await CopySettingsFromSourceAsync(versions, aliases, follows, cancellation));
+        notes.AddRange(await CopySettingsFromSourceAsync(versions, aliases, follows, returns, cancellation));
         if (CopiesKeys)
         {
             var keyNotes = await CopyKeysAsync(versions, follows, returns, cancellation);
@@ -343,6 +343,7 @@ public sealed class RegistryMirror
         IReadOnlyList<SchemaVersion> versions,
         IReadOnlyList<string> aliases,
         Func<string, bool> followsSource,
+        Func<string, bool>? returns,
         CancellationToken cancellation)
     {
         var notes = new List<SchemaNote>();
@@ -363,6 +364,12 @@ public sealed class RegistryMirror
             .ThenBy(pair => pair.Key, StringComparer.Ordinal);
         foreach (var (level, settings) in widestFirst)
         {
+            // A subject goes back without its settings, so their absence at the source is no deletion.
+            if (settings is null && returns?.Invoke(level) == true)
+            {
+                continue;
+            }
+
             var name = level is "" ? "the registry" : level;
             try
             {
