@@ -1,4 +1,6 @@
 using System.Diagnostics;
+using System.Security.Cryptography;
+using System.Text;
 using System.Text.RegularExpressions;
 
 namespace Milena.Support;
@@ -26,6 +28,24 @@ public static partial class ReleaseCache
     /// <summary>For benchmarks: compiled ahead of time.</summary>
     /// <returns>The folder of the release's program, or null in a clone without its commit.</returns>
     public static string? FindOrBuildPrecompiled(string version) => FindOrBuild(version, isPrecompiled: true);
+
+    /// <summary>Builds a program that uses one of a release's libraries.</summary>
+    /// <param name="library">The folder of the library's project in that release.</param>
+    /// <param name="files">The text of each of the program's C# files.</param>
+    /// <returns>The path of the executable.</returns>
+    public static string FindOrBuildClient(string version, string library, params string[] files)
+    {
+        var commit = Commits[version];
+        var input = Encoding.UTF8.GetBytes(string.Concat([library, .. files]));
+        var hash = Convert.ToHexStringLower(SHA256.HashData(input));
+        var cached = Path.Combine(Cache, $"client-{commit}-net{Environment.Version.Major}-{hash[..8]}");
+        if (!Directory.Exists(cached))
+        {
+            Build(commit, cached, isPrecompiled: false, sources => WriteClientProject(sources, library, files));
+        }
+
+        return Path.Combine(cached, "client");
+    }
 
     /// <summary>
     /// A Release build without analyzers. It leaves no build server behind, which would keep the output open.
@@ -55,11 +75,36 @@ public static partial class ReleaseCache
             return null;
         }
 
-        Build(commit, cached, isPrecompiled);
+        Build(commit, cached, isPrecompiled, sources => Path.Combine(sources, "src", "Node"));
         return cached;
     }
 
-    private static void Build(string commit, string target, bool isPrecompiled)
+    private static string WriteClientProject(string sources, string library, string[] files)
+    {
+        var folder = Directory.CreateDirectory(Path.Combine(sources, "client")).FullName;
+        File.WriteAllText(Path.Combine(folder, "client.csproj"), $"""
+            <Project Sdk="Microsoft.NET.Sdk">
+              <PropertyGroup>
+                <OutputType>Exe</OutputType>
+                <TargetFramework>net{Environment.Version.Major}.0</TargetFramework>
+                <ImplicitUsings>enable</ImplicitUsings>
+                <Nullable>enable</Nullable>
+              </PropertyGroup>
+              <ItemGroup>
+                <ProjectReference Include="../{library}/*.csproj" />
+              </ItemGroup>
+            </Project>
+            """);
+        foreach (var (index, text) in files.Index())
+        {
+            File.WriteAllText(Path.Combine(folder, $"File{index}.cs"), text);
+        }
+
+        return folder;
+    }
+
+    /// <param name="prepareProject">Gets the folder of the commit's sources, and returns that of the project.</param>
+    private static void Build(string commit, string target, bool isPrecompiled, Func<string, string> prepareProject)
     {
         var sources = Directory.CreateTempSubdirectory("milena-sources-").FullName;
         try
@@ -70,8 +115,9 @@ public static partial class ReleaseCache
             // A release may be for an earlier .NET. It is built and run with today's, whose new warnings and advisories
             // must not fail it.
             File.Delete(Path.Combine(sources, "global.json"));
+            var project = prepareProject(sources);
             BuildProject(
-                Path.Combine(sources, "src", "Node"),
+                project,
                 $"-p:MilenaReadyToRun={(isPrecompiled ? "true" : "false")}",
                 "-p:NuGetAudit=false",
                 "-p:TreatWarningsAsErrors=false",
@@ -80,7 +126,7 @@ public static partial class ReleaseCache
 
             // The folder gets its name last, so that an interrupted copy is not taken for a release.
             var partial = Directory.CreateDirectory($"{target}.partial").FullName;
-            var built = Directory.GetDirectories($"{sources}/src/Node/bin/Release").Single();
+            var built = Directory.GetDirectories($"{project}/bin/Release").Single();
             ExternalProgram.Run("cp", "-R", $"{built}/.", partial).EnsureSuccess();
             Directory.Move(partial, target);
         }
