@@ -34,7 +34,7 @@ public sealed class MilenaNode : IAsyncDisposable
         _terminator = terminator;
         if (context.Configuration.ProcessBudgetBytes is { } maxBytes)
         {
-            Model.ServiceMemory.OfProcess.MaxBytes = maxBytes;
+            Platform.ServiceMemory.OfProcess.MaxBytes = maxBytes;
         }
 
         foreach (var module in context.Configuration.Modules)

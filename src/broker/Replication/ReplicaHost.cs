@@ -4,6 +4,7 @@ using Microsoft.Extensions.Logging;
 using Milena.Metadata.Configs;
 using Milena.Metadata.Image;
 using Milena.Model;
+using Milena.Platform;
 using Milena.Storage;
 using Milena.Tier;
 

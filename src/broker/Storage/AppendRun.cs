@@ -1,4 +1,5 @@
 using Milena.Model;
+using Milena.Platform;
 
 namespace Milena.Storage;
 

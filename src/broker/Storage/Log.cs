@@ -1,5 +1,6 @@
 using System.Collections.Immutable;
 using Milena.Model;
+using Milena.Platform;
 
 namespace Milena.Storage;
 

@@ -1,5 +1,6 @@
 using System.Buffers.Binary;
 using Milena.Model;
+using Milena.Platform;
 
 namespace Milena.Storage;
 

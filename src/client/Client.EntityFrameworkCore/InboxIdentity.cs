@@ -1,6 +1,7 @@
 using System.Security.Cryptography;
 using System.Text;
 using Milena.Model;
+using Milena.Platform;
 
 namespace Milena.Client.EntityFrameworkCore;
 

@@ -1,7 +1,7 @@
 using System.Text.Json;
 using Microsoft.Extensions.Logging;
 using Microsoft.Extensions.Logging.Abstractions;
-using Milena.Model;
+using Milena.Platform;
 using Milena.Wire;
 
 namespace Milena.Client;

@@ -4,7 +4,6 @@ using Microsoft.Extensions.Logging.Abstractions;
 using Milena.Data.Modules;
 using Milena.Host;
 using Milena.Host.Configuration;
-using Milena.Model;
 using Milena.Network;
 using Milena.Node;
 using Milena.Platform;

@@ -1,7 +1,7 @@
 using Microsoft.AspNetCore.Builder;
 using Microsoft.AspNetCore.Routing;
 using Microsoft.Extensions.DependencyInjection;
-using Milena.Model;
+using Milena.Platform;
 using Milena.Security;
 
 namespace Milena.Http;

@@ -1,6 +1,6 @@
 using Microsoft.AspNetCore.Http;
 using Microsoft.AspNetCore.Http.Features;
-using Milena.Model;
+using Milena.Platform;
 
 namespace Milena.Http;
 

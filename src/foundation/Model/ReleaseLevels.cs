@@ -1,4 +1,5 @@
 using System.Globalization;
+using Milena.Platform;
 
 namespace Milena.Model;
 

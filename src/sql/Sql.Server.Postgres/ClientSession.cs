@@ -1,5 +1,5 @@
 using System.Collections.Concurrent;
-using Milena.Model;
+using Milena.Platform;
 using Milena.Sql.Execution;
 using Milena.Sql.Postgres;
 using Milena.Sql.Postgres.Types;

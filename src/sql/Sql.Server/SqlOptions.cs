@@ -1,5 +1,4 @@
 using Milena.Http;
-using Milena.Model;
 using Milena.Platform;
 using Milena.Security;
 using Milena.Sql.Execution;

@@ -1,4 +1,4 @@
-using Milena.Model;
+using Milena.Platform;
 using Milena.Sql.Parsing;
 
 namespace Milena.Sql;

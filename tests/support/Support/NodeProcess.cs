@@ -1,6 +1,6 @@
 using System.Diagnostics;
 using System.Text.RegularExpressions;
-using Milena.Model;
+using Milena.Platform;
 
 namespace Milena.Support;
 

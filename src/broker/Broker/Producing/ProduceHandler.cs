@@ -1,6 +1,7 @@
 using Milena.Broker.Transactions;
 using Milena.Model;
 using Milena.Network;
+using Milena.Platform;
 using Milena.Protocol;
 using Milena.Replication;
 using Milena.Security;

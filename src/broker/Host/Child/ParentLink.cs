@@ -2,7 +2,6 @@ using System.IO.Pipes;
 using Microsoft.Extensions.Logging;
 using Milena.Host.Modules;
 using Milena.Metadata.Image;
-using Milena.Model;
 using Milena.Platform;
 
 namespace Milena.Host.Child;

@@ -7,7 +7,7 @@ using Milena.Host.Modules;
 using Milena.Host.Remote;
 using Milena.Host.Telemetry;
 using Milena.Metadata.Controller;
-using Milena.Model;
+using Milena.Platform;
 using Milena.Replication;
 using Milena.Security;
 using Milena.Settings;

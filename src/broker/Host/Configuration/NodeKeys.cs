@@ -44,13 +44,13 @@ public static class NodeKeys
     public const string PortableSockets = "milena.network.portable-sockets";
     public const string GatherMs = "milena.replication.gather-ms";
     public const string CachedBytes = "milena.replication.cached-bytes";
-    public const string ServiceMemory = Model.ServiceMemory.Setting;
+    public const string ServiceMemory = Platform.ServiceMemory.Setting;
 
     /// <summary>Whether a broker runs its services in a child process.</summary>
     public const string ChildProcess = "milena.services.child-process";
 
     /// <summary>Can be changed at run time, and is therefore stored with the Kafka broker settings.</summary>
-    public const string DiskReserve = Model.DiskReserve.Setting;
+    public const string DiskReserve = Platform.DiskReserve.Setting;
     public const string AcceptableLoss = Settings.TopicSettingRules.AcceptableLoss;
 
     /// <summary>Where closed segments of topics with <c>remote.storage.enable</c> are copied to.</summary>

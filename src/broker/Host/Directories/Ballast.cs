@@ -1,6 +1,6 @@
 using System.Collections.Concurrent;
 using Microsoft.Extensions.Logging;
-using Milena.Model;
+using Milena.Platform;
 using Milena.Storage;
 
 namespace Milena.Host;

@@ -1,6 +1,6 @@
 using Milena.Host.Child;
 using Milena.Metrics;
-using Milena.Model;
+using Milena.Platform;
 
 namespace Milena.Host.Metrics;
 

@@ -6,6 +6,7 @@ using Milena.Host.Configuration;
 using Milena.Host.Services;
 using Milena.Metadata.Controller;
 using Milena.Model;
+using Milena.Platform;
 using Milena.Security;
 
 namespace Milena.Host.Modules;

@@ -5,7 +5,7 @@ using Milena.Metadata.Image;
 using Milena.Metadata.Log;
 using Milena.Metadata.Migrations;
 using Milena.Metadata.Releases;
-using Milena.Model;
+using Milena.Platform;
 using Milena.Protocol;
 
 namespace Milena.Metadata.Controller;

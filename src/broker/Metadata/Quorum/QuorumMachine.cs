@@ -1,5 +1,6 @@
 using System.Collections.Immutable;
 using Milena.Model;
+using Milena.Platform;
 using Milena.Protocol;
 
 namespace Milena.Metadata.Quorum;

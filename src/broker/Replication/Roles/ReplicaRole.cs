@@ -2,6 +2,7 @@ using Akka.Actor;
 using Akka.Event;
 using Milena.Metadata.Image;
 using Milena.Model;
+using Milena.Platform;
 using Milena.Storage;
 
 namespace Milena.Replication;

@@ -1,5 +1,5 @@
 using System.Collections.Immutable;
-using Milena.Model;
+using Milena.Platform;
 
 namespace Milena.Storage;
 

@@ -1,4 +1,4 @@
-using Milena.Model;
+using Milena.Platform;
 
 namespace Milena.Client;
 

@@ -1,6 +1,6 @@
 using System.Collections.Immutable;
 using Milena.Http;
-using Milena.Model;
+using Milena.Platform;
 using Milena.Security;
 
 namespace Milena.Connect.Runtime;

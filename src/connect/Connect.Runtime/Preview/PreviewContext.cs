@@ -1,6 +1,5 @@
 using Microsoft.Extensions.Logging;
 using Milena.Connect.Api;
-using Milena.Model;
 using Milena.Platform;
 
 namespace Milena.Connect.Runtime;

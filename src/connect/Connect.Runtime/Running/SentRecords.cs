@@ -1,7 +1,7 @@
 using System.Threading.Channels;
 using Milena.Client;
 using Milena.Connect.Api;
-using Milena.Model;
+using Milena.Platform;
 
 namespace Milena.Connect.Runtime;
 

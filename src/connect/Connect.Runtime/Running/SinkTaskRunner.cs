@@ -3,6 +3,7 @@ using Microsoft.Extensions.Logging;
 using Milena.Client;
 using Milena.Connect.Api;
 using Milena.Model;
+using Milena.Platform;
 using Milena.Security;
 
 namespace Milena.Connect.Runtime;

@@ -1,7 +1,6 @@
 using Microsoft.Extensions.Logging;
 using Milena.Client;
 using Milena.Connect.Api;
-using Milena.Model;
 using Milena.Platform;
 
 namespace Milena.Connect.Runtime;

@@ -1,7 +1,6 @@
 using System.Collections.Immutable;
 using System.Text.Json;
 using Milena.Client;
-using Milena.Model;
 using Milena.Platform;
 
 namespace Milena.Connect.Runtime;

@@ -1,7 +1,6 @@
 using System.Collections.Immutable;
 using Microsoft.Extensions.Logging;
 using Milena.Connect.Api;
-using Milena.Model;
 using Milena.Platform;
 
 namespace Milena.Connect.Runtime;

@@ -1,6 +1,6 @@
 using System.Runtime.CompilerServices;
 
-namespace Milena.Model;
+namespace Milena.Platform;
 
 /// <summary>
 /// Assertions that run in tests and simulations. Those are Release builds, from which <c>Debug.Assert</c> is removed.

@@ -1,4 +1,4 @@
-namespace Milena.Model;
+namespace Milena.Platform;
 
 /// <summary>The space on a log directory's disk that clients may not fill.</summary>
 public static class DiskReserve

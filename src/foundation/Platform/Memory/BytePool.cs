@@ -1,5 +1,4 @@
 using System.Buffers;
-using Milena.Model;
 
 namespace Milena.Platform;
 

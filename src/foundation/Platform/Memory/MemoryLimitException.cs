@@ -1,4 +1,4 @@
-namespace Milena.Model;
+namespace Milena.Platform;
 
 /// <summary>A statement, request or task needs more memory than <see cref="ServiceMemory"/> has left.</summary>
 public sealed class MemoryLimitException(string owner, long neededBytes, long maxBytes)

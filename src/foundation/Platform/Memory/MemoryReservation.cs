@@ -1,4 +1,4 @@
-namespace Milena.Model;
+namespace Milena.Platform;
 
 /// <summary>
 /// The part of <see cref="ServiceMemory"/> that one statement, request or task holds until it is disposed. Thread-safe.

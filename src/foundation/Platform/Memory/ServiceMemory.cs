@@ -1,4 +1,4 @@
-namespace Milena.Model;
+namespace Milena.Platform;
 
 /// <summary>
 /// The memory budget of all services above the broker: SQL, Connect, REST proxy, schema registry and console.

@@ -1,5 +1,3 @@
-using Milena.Model;
-
 namespace Milena.Platform;
 
 /// <summary>Counts the records that a query or task reads and drops. Thread-safe.</summary>

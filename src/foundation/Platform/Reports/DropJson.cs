@@ -1,5 +1,4 @@
 using System.Text.Json.Serialization;
-using Milena.Model;
 
 namespace Milena.Platform;
 

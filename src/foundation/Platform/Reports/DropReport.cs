@@ -1,7 +1,7 @@
 using System.Globalization;
 using System.Text.Json.Serialization;
 
-namespace Milena.Model;
+namespace Milena.Platform;
 
 /// <summary>
 /// The records that a query or a connector's task has dropped: the member <c>droppedRecords</c> of its status.

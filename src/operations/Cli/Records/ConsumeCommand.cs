@@ -1,7 +1,6 @@
 using System.CommandLine;
 using System.Globalization;
 using Milena.Cli.Access;
-using Milena.Model;
 using Milena.Operations.Records;
 using Milena.Platform;
 

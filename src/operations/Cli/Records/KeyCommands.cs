@@ -2,6 +2,7 @@ using System.CommandLine;
 using Milena.Client;
 using Milena.Model;
 using Milena.Operations.Records;
+using Milena.Platform;
 using Milena.Platform.Text;
 using Milena.Schemas;
 

@@ -1,5 +1,5 @@
 using Milena.Host.Modules;
-using Milena.Model;
+using Milena.Platform;
 
 namespace Milena.Operations.Modules.Monitoring;
 

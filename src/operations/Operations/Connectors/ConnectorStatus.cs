@@ -1,6 +1,5 @@
 using System.Text.Json;
 using System.Text.Json.Nodes;
-using Milena.Model;
 using Milena.Platform;
 
 namespace Milena.Operations.Connectors;

@@ -2,6 +2,7 @@ using System.Globalization;
 using Milena.Client;
 using Milena.Model;
 using Milena.Operations.Records;
+using Milena.Platform;
 
 namespace Milena.Operations.Connectors;
 

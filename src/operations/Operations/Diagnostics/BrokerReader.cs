@@ -1,6 +1,7 @@
 using System.Globalization;
 using Milena.Client;
 using Milena.Model;
+using Milena.Platform;
 using Milena.Protocol;
 
 namespace Milena.Operations.Diagnostics;

@@ -1,5 +1,5 @@
 using System.Globalization;
-using Milena.Model;
+using Milena.Platform;
 
 namespace Milena.Operations.Diagnostics;
 

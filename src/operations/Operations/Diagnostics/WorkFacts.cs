@@ -1,6 +1,7 @@
 using Milena.Model;
 using Milena.Operations.Connectors;
 using Milena.Operations.Sql;
+using Milena.Platform;
 
 namespace Milena.Operations.Diagnostics;
 

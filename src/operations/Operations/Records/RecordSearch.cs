@@ -1,5 +1,4 @@
 using System.Diagnostics;
-using Milena.Model;
 using Milena.Platform;
 
 namespace Milena.Operations.Records;

@@ -1,7 +1,7 @@
 using System.Collections.ObjectModel;
 using System.Text.Json;
 using Milena.Client.Sql;
-using Milena.Model;
+using Milena.Platform;
 
 namespace Milena.Operations.Sql;
 

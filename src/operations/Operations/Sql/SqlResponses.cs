@@ -1,6 +1,5 @@
 using System.Text.Json;
 using Milena.Client.Sql;
-using Milena.Model;
 using Milena.Platform;
 
 namespace Milena.Operations.Sql;

@@ -132,7 +132,7 @@ internal sealed class ClusterAccess(
 
     /// <summary>Pages read records with this reader, because it applies the user's masks.</summary>
     public TopicReader ReaderWith(ISchemaRegistry? registry) =>
-        new(Client, registry, Clients.Masks, readsWindows: true) { Memory = Model.ServiceMemory.OfProcess };
+        new(Client, registry, Clients.Masks, readsWindows: true) { Memory = Platform.ServiceMemory.OfProcess };
 
     /// <inheritdoc cref="UserClusterSession.OpenSql"/>
     public SqlClient? OpenSql() => Session.OpenSql();

@@ -1,5 +1,5 @@
 using System.Text.Json.Serialization;
-using Milena.Model;
+using Milena.Platform;
 
 namespace Milena.Sql.Server.Entities;
 

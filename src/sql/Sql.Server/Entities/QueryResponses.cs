@@ -1,5 +1,4 @@
 using Milena.Client;
-using Milena.Model;
 using Milena.Platform;
 using Milena.Schemas;
 using Milena.Sql.Execution;

@@ -1,5 +1,6 @@
 using Milena.Client;
 using Milena.Model;
+using Milena.Platform;
 using Milena.Sql.Columns;
 
 namespace Milena.Sql.Server.Running;

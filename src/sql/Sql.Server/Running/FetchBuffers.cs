@@ -1,5 +1,5 @@
 using Milena.Client;
-using Milena.Model;
+using Milena.Platform;
 
 namespace Milena.Sql.Server.Running;
 

@@ -4,6 +4,7 @@ using BitFaster.Caching.Lru;
 using Milena.Client;
 using Milena.Http;
 using Milena.Model;
+using Milena.Platform;
 using Milena.Sql.Execution;
 using Milena.Sql.PullQueries;
 

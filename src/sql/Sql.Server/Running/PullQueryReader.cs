@@ -2,6 +2,7 @@ using System.Collections.Concurrent;
 using System.Runtime.CompilerServices;
 using Milena.Client;
 using Milena.Model;
+using Milena.Platform;
 using Milena.Sql.Columns;
 using Milena.Sql.Execution;
 using Milena.Sql.PullQueries;

@@ -1,7 +1,7 @@
 using System.Collections.Immutable;
 using System.Runtime.CompilerServices;
 using Milena.Http;
-using Milena.Model;
+using Milena.Platform;
 using Milena.Security;
 using Milena.Sql.Execution;
 

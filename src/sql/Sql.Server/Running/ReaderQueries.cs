@@ -3,7 +3,6 @@ using System.Globalization;
 using System.Runtime.CompilerServices;
 using Microsoft.Extensions.Logging;
 using Milena.Client;
-using Milena.Model;
 using Milena.Platform;
 using Milena.Security;
 using Milena.Sql.Execution;

@@ -1,5 +1,6 @@
 using System.Runtime.InteropServices;
 using Milena.Model;
+using Milena.Platform;
 using Milena.Sql.PullQueries;
 using Milena.Streams;
 

@@ -1,6 +1,6 @@
 using System.Text.Json;
 using System.Text.Json.Serialization;
-using Milena.Model;
+using Milena.Platform;
 
 namespace Milena.Sql.Server.Status;
 

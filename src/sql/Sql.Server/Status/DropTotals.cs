@@ -1,5 +1,6 @@
 using Milena.Client;
 using Milena.Model;
+using Milena.Platform;
 using Milena.Sql.Execution;
 
 namespace Milena.Sql.Server.Status;

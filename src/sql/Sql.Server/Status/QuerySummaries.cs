@@ -1,5 +1,5 @@
 using Milena.Client;
-using Milena.Model;
+using Milena.Platform;
 using Milena.Sql.Execution;
 using Milena.Sql.Postgres.Catalogs;
 using Milena.Sql.Server.Entities;

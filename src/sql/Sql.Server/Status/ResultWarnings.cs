@@ -1,5 +1,5 @@
 using System.Globalization;
-using Milena.Model;
+using Milena.Platform;
 using Milena.Sql.Execution;
 using Milena.Sql.Server.Recovery;
 using Milena.Sql.Server.Running;

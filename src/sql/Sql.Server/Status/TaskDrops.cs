@@ -1,6 +1,6 @@
 using System.Buffers.Binary;
 using System.Text;
-using Milena.Model;
+using Milena.Platform;
 using Milena.Sql.Execution;
 using Milena.Streams;
 

@@ -1,6 +1,7 @@
 using System.Runtime.CompilerServices;
 using Milena.Client;
 using Milena.Model;
+using Milena.Platform;
 using Milena.Protocol;
 using Milena.Sql.Server.Running;
 

@@ -1,5 +1,6 @@
 using System.Runtime.CompilerServices;
 using Milena.Model;
+using Milena.Platform;
 using Milena.Sql.Columns;
 using Milena.Sql.Execution;
 using Milena.Sql.PullQueries;

@@ -1,5 +1,5 @@
 using System.Diagnostics;
-using Milena.Model;
+using Milena.Platform;
 using Milena.Sql.Execution;
 using Milena.Sql.PullQueries;
 

@@ -1,4 +1,4 @@
-using Milena.Model;
+using Milena.Platform;
 using Milena.Sql.Formats;
 
 namespace Milena.Sql.Execution;

@@ -1,5 +1,5 @@
-using Milena.Model;
 using Milena.Patterns;
+using Milena.Platform;
 using Milena.Streams;
 
 namespace Milena.Sql.Execution;

@@ -1,6 +1,6 @@
 using System.Collections.Concurrent;
 using System.Runtime.CompilerServices;
-using Milena.Model;
+using Milena.Platform;
 
 namespace Milena.Sql.Limits;
 

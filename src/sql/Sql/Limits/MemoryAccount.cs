@@ -1,5 +1,5 @@
 using System.Runtime.CompilerServices;
-using Milena.Model;
+using Milena.Platform;
 
 namespace Milena.Sql.Limits;
 

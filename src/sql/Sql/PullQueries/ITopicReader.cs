@@ -1,4 +1,4 @@
-using Milena.Model;
+using Milena.Platform;
 using Milena.Sql.Columns;
 using Milena.Sql.Execution;
 

@@ -1,5 +1,6 @@
 using Akka.Actor;
 using Milena.Model;
+using Milena.Platform;
 using Milena.Protocol;
 using Milena.Replication;
 using Milena.Storage;

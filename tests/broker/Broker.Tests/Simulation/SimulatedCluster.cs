@@ -1,5 +1,6 @@
 using Milena.Metadata.Quorum;
 using Milena.Model;
+using Milena.Platform;
 using Milena.Protocol;
 
 namespace Milena.Broker.Tests.Simulation;

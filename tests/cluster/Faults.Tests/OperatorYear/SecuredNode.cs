@@ -4,7 +4,7 @@ using System.Net.Sockets;
 using System.Security.Authentication;
 using System.Security.Cryptography.X509Certificates;
 using Milena.Faults.Nodes;
-using Milena.Model;
+using Milena.Platform;
 using Milena.Support;
 
 namespace Milena.Faults.Tests.OperatorYear;

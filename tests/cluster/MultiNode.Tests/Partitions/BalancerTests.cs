@@ -5,6 +5,7 @@ using Milena.Host.Configuration;
 using Milena.Host.Health;
 using Milena.Metadata.Controller.Balancing;
 using Milena.Model;
+using Milena.Platform;
 using Milena.Support;
 using Milena.Support.Nodes;
 

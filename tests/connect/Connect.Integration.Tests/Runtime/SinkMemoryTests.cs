@@ -1,6 +1,7 @@
 using Milena.Client;
 using Milena.Connect.Integration.Tests.Runtime.Plugins;
 using Milena.Model;
+using Milena.Platform;
 
 namespace Milena.Connect.Integration.Tests.Runtime;
 

@@ -1,5 +1,4 @@
 using Microsoft.Extensions.Time.Testing;
-using Milena.Model;
 using Milena.Platform;
 
 namespace Milena.Foundation.Tests.Platform;

@@ -5,6 +5,7 @@ using Milena.Commands;
 using Milena.Model;
 using Milena.Operations.Diagnostics;
 using Milena.Operations.Tests.WebConsole;
+using Milena.Platform;
 using Milena.Support;
 
 namespace Milena.Operations.Tests.Diagnostics;

@@ -4,6 +4,7 @@ using Milena.Host.Modules;
 using Milena.Model;
 using Milena.Operations.Diagnostics;
 using Milena.Operations.Modules.Monitoring;
+using Milena.Platform;
 using Milena.Support;
 
 namespace Milena.Operations.Tests.Diagnostics;

@@ -1,6 +1,7 @@
 using Milena.Client;
 using Milena.Model;
 using Milena.Operations.Records;
+using Milena.Platform;
 using Milena.Testing;
 
 namespace Milena.Operations.Tests.Records;

@@ -11,6 +11,7 @@ using Milena.Model;
 using Milena.Node;
 using Milena.Operations.Modules;
 using Milena.Operations.Modules.Consoles;
+using Milena.Platform;
 using Milena.Sql.Modules;
 using Milena.Support;
 

@@ -2,8 +2,8 @@ using System.Text;
 using System.Text.Json;
 using Milena.Client;
 using Milena.Client.Sql;
-using Milena.Model;
 using Milena.Operations.Sql;
+using Milena.Platform;
 using Milena.Support;
 using Milena.WebConsole.Components.Pages.Sql;
 

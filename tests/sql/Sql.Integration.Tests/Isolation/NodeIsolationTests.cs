@@ -2,7 +2,7 @@ using System.Globalization;
 using System.Text;
 using System.Text.Json.Nodes;
 using Milena.Client;
-using Milena.Model;
+using Milena.Platform;
 using Milena.Sql.Tests.Extensions;
 using Milena.Support;
 using Npgsql;

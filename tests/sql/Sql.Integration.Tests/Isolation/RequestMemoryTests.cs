@@ -3,7 +3,7 @@ using Microsoft.AspNetCore.Builder;
 using Microsoft.AspNetCore.Http;
 using Microsoft.Extensions.Logging.Abstractions;
 using Milena.Http;
-using Milena.Model;
+using Milena.Platform;
 using Milena.Support;
 
 namespace Milena.Sql.Integration.Tests.Isolation;

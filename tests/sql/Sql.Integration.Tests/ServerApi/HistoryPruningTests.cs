@@ -3,6 +3,7 @@ using System.Runtime.CompilerServices;
 using System.Text;
 using Milena.Client;
 using Milena.Model;
+using Milena.Platform;
 using Milena.Sql.Execution;
 using Milena.Sql.Postgres;
 using Milena.Sql.Postgres.Parsing;

@@ -3,6 +3,7 @@ using System.Runtime.CompilerServices;
 using System.Text;
 using Milena.Client;
 using Milena.Model;
+using Milena.Platform;
 using Milena.Protocol;
 using Milena.Sql.Columns;
 using Milena.Sql.Execution;

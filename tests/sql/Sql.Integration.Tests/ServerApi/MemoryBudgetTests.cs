@@ -1,7 +1,7 @@
 using System.Text.Json.Nodes;
 using Dapper;
 using Milena.Client;
-using Milena.Model;
+using Milena.Platform;
 using Milena.Sql.Integration.Tests.ServerApi.Postgres;
 using Npgsql;
 

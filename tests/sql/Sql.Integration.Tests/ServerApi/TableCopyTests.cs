@@ -1,5 +1,6 @@
 using System.Buffers.Binary;
 using Milena.Model;
+using Milena.Platform;
 using Milena.Sql.Execution;
 using Milena.Sql.PullQueries;
 using Milena.Sql.Server.Running;

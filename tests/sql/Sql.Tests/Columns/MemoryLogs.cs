@@ -1,4 +1,5 @@
 using Milena.Model;
+using Milena.Platform;
 using Milena.Sql.Columns;
 using Milena.Sql.Execution;
 using Milena.Sql.PullQueries;

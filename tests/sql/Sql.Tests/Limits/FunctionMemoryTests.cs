@@ -1,4 +1,4 @@
-using Milena.Model;
+using Milena.Platform;
 using Milena.Sql.Analysis;
 using Milena.Sql.Execution;
 using Milena.Sql.Functions;

@@ -2,7 +2,7 @@ using System.Diagnostics;
 using System.Globalization;
 using System.Text;
 using System.Text.RegularExpressions;
-using Milena.Model;
+using Milena.Platform;
 using Milena.Sql.Execution;
 using Milena.Sql.Parsing;
 using Milena.Sql.Postgres;

@@ -2,6 +2,7 @@ using System.Globalization;
 using Milena.Metadata.Configs;
 using Milena.Metadata.Image;
 using Milena.Model;
+using Milena.Platform;
 using Milena.Protocol;
 using Milena.Settings;
 

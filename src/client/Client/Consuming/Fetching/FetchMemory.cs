@@ -1,5 +1,6 @@
 using System.Collections.Concurrent;
 using Milena.Model;
+using Milena.Platform;
 
 namespace Milena.Client;
 

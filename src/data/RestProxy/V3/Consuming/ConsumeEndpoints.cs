@@ -3,7 +3,7 @@ using Microsoft.AspNetCore.Builder;
 using Microsoft.AspNetCore.Http;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;
-using Milena.Model;
+using Milena.Platform;
 using Milena.RestProxy.V3.Documentation;
 using Milena.RestProxy.V3.Producing;
 

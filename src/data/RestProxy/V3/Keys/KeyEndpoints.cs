@@ -3,6 +3,7 @@ using System.Globalization;
 using System.Text;
 using Microsoft.AspNetCore.Http;
 using Milena.Model;
+using Milena.Platform;
 using Milena.RestProxy.V3.Consuming;
 using Milena.RestProxy.V3.Documentation;
 using Milena.RestProxy.V3.Producing;

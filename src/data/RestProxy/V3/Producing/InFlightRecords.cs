@@ -1,6 +1,6 @@
 using System.Diagnostics.CodeAnalysis;
 using System.Threading.Channels;
-using Milena.Model;
+using Milena.Platform;
 
 namespace Milena.RestProxy.V3.Producing;
 

@@ -1,4 +1,4 @@
-using Milena.Model;
+using Milena.Platform;
 using Milena.Support;
 
 namespace Milena.Bench.Compare;

@@ -1,7 +1,7 @@
 using System.Net;
 using System.Net.Sockets;
 using System.Text;
-using Milena.Model;
+using Milena.Platform;
 using Milena.Sql.Limits;
 using Milena.Sql.Server.Postgres;
 using Milena.Sql.Server.Running;

@@ -1,5 +1,6 @@
 using Milena.Client;
 using Milena.Model;
+using Milena.Platform;
 using Milena.Sql.Execution;
 using Milena.Sql.PullQueries;
 using Milena.Sql.Server.Status;

@@ -1,5 +1,5 @@
 using System.Text;
-using Milena.Model;
+using Milena.Platform;
 using Milena.Sql.Integration.Tests.ServerApi.Catalogs;
 using Npgsql;
 
