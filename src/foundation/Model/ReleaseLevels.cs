@@ -18,8 +18,6 @@ internal static class ReleaseLevels
     /// <summary>The level of a cluster that has agreed on none, and of a broker that registers none.</summary>
     public const short None = 0;
 
-    public const short Release04 = 4;
-
     /// <summary>The lowest level of a broker that may register.</summary>
     public const short Release05 = 5;
 
