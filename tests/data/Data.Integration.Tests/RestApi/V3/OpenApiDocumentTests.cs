@@ -85,7 +85,8 @@ public sealed partial class OpenApiDocumentTests(MilenaFixture milena) : IClassF
         foreach (var (method, path, operation) in await ReadOperationsAsync(cluster))
         {
             Assert.True(((string)operation["summary"]!).Length > 0, $"{method} {path}");
-            var parameters = operation["parameters"]!.AsArray().Where(parameter => (string?)parameter!["in"] == "path")
+            var parameters = (operation["parameters"]?.AsArray() ?? [])
+                .Where(parameter => (string?)parameter!["in"] == "path")
                 .Select(parameter => (string)parameter!["name"]!);
             Assert.Equal(Parameter().Matches(path).Select(match => match.Groups[1].Value), parameters);
             Assert.All(
