@@ -1,7 +1,7 @@
 using System.Collections;
 using System.Text;
 using Milena.Connect.Api;
-using Milena.TextFiles;
+using Milena.Platform.Text;
 
 namespace Milena.Connectors.Files;
 
