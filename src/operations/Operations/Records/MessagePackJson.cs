@@ -33,8 +33,9 @@ internal static class MessagePackJson
         }
         catch (Exception e)
             when (e is MessagePackSerializationException or EndOfStreamException or OverflowException
-                or DecoderFallbackException)
+                or ArgumentOutOfRangeException or DecoderFallbackException)
         {
+            // The library takes a length of 2 GiB or more for a negative one.
             return null;
         }
 

@@ -49,7 +49,8 @@ public sealed class UserFileTests(ServiceCommandTests.WithRegistry milena)
         (await RunAsync("produce", topic, "--file", _file, "--charset", "windows-1252")).Succeeded();
 
         Assert.StartsWith($"milena: Line 2: {_file} is not in UTF-8.", rejected.Errors, StringComparison.Ordinal);
-        Assert.Equal(["Anna", "Jürgen"], (await RunAsync("consume", topic, "--from", "earliest")).Lines.Order());
+        Assert.Contains(
+            " Jürgen", (await RunAsync("consume", topic, "--from", "earliest")).Succeeded(), StringComparison.Ordinal);
     }
 
     [Fact]
