@@ -165,7 +165,7 @@ internal sealed class KeyFiles(Log log)
     }
 
     /// <summary>Whether the log still has the records from which a run was made.</summary>
-    /// <remarks>Kafka and earlier versions truncate a log without <see cref="DeleteAbove"/>.</remarks>
+    /// <remarks>Kafka truncates a log without <see cref="DeleteAbove"/>.</remarks>
     private bool MatchesLog(in KeyRange range)
     {
         var lastOffset = range.To - 1;
