@@ -2,16 +2,12 @@ using System.Collections.Immutable;
 using System.Globalization;
 using Milena.Metadata.Image;
 using Milena.Metadata.Quorum;
-using Milena.Model;
 using Milena.Protocol;
 using Milena.Settings;
 
 namespace Milena.Metadata.Controller;
 
 /// <summary>What the quorum's next leader must know to finish a replacement of voters.</summary>
-/// <remarks>
-/// Stored as config records, under a resource name that no client can address.
-/// </remarks>
 /// <param name="Count">The number of voters to return to; null while no voter is being replaced.</param>
 /// <param name="Released">
 /// The replicas whose vote the cluster itself takes or has taken, the oldest first. Unlike those that an administrator
@@ -19,20 +15,12 @@ namespace Milena.Metadata.Controller;
 /// </param>
 public sealed record VoterLedger(int? Count, ImmutableArray<ReplicaKey> Released)
 {
-    private const string CountName = "count";
-    private const string ReleasedName = "released";
+    private const int NoCount = -1;
 
     /// <summary>Most released replicas never return, so the oldest entries are dropped.</summary>
     private const int MaxReleased = 64;
 
-    private static readonly ConfigResource Resource = new(ConfigResourceType.Broker, "voters");
-
-    public static VoterLedger Of(MetadataImage image)
-    {
-        var stored = image.ConfigOf(Resource);
-        var released = stored.GetValueOrDefault(ReleasedName)?.Split(',') ?? [];
-        return new VoterLedger(ParseCount(stored.GetValueOrDefault(CountName)), [.. released.Select(ParseKey)]);
-    }
+    public static VoterLedger Of(MetadataImage image) => image.Bookkeeping.Voters;
 
     /// <summary>The number of voters that an administrator has set; null if none is set.</summary>
     public static int? FindChosenCount(MetadataImage image) =>
@@ -45,36 +33,21 @@ public sealed record VoterLedger(int? Count, ImmutableArray<ReplicaKey> Released
         this with { Released = [.. Released.Union(voters).TakeLast(MaxReleased)] };
 
     /// <summary>The records that store this ledger; none if the image has it already.</summary>
-    public IReadOnlyList<IMessage> CreateRecords(MetadataImage image)
+    public IReadOnlyList<IMessage> CreateRecords(MetadataImage image) =>
+        Of(image).Count == Count && Of(image).Released.SequenceEqual(Released) ? [] : [ToRecord()];
+
+    internal static VoterLedger Of(VoterLedgerRecord record) => new(
+        record.VoterCount == NoCount ? null : record.VoterCount,
+        [.. record.Released.Select(voter => new ReplicaKey(voter.NodeId, voter.DirectoryId))]);
+
+    internal VoterLedgerRecord ToRecord() => new()
     {
-        var values = new Dictionary<string, string?>
-        {
-            [CountName] = Count?.ToString(CultureInfo.InvariantCulture),
-            [ReleasedName] = Released.IsEmpty ? null : string.Join(',', Released),
-        };
-        var stored = image.ConfigOf(Resource);
-        return
+        VoterCount = Count ?? NoCount,
+        Released =
         [
-            .. values.Where(entry => entry.Value != stored.GetValueOrDefault(entry.Key))
-                .Select(entry => new ConfigRecord
-                {
-                    ResourceType = (sbyte)Resource.Type,
-                    ResourceName = Resource.Name,
-                    Name = entry.Key,
-                    Value = entry.Value,
-                }),
-        ];
-    }
+            .. Released.Select(voter => new VoterLedgerRecord.Replica { NodeId = voter.Id, DirectoryId = voter.DirectoryId }),
+        ],
+    };
 
     private static int? ParseCount(string? text) => text is null ? null : int.Parse(text, CultureInfo.InvariantCulture);
-
-    private static ReplicaKey ParseKey(string text)
-    {
-        if (text.Split(':') is not [var id, var directory] || !Uuid.TryParse(directory, out var directoryId))
-        {
-            throw new InvalidDataException($"The metadata names '{text}' as a former voter.");
-        }
-
-        return new ReplicaKey(int.Parse(id, CultureInfo.InvariantCulture), directoryId);
-    }
 }

@@ -24,6 +24,7 @@ public sealed class MetadataDelta(MetadataImage image)
     private readonly AccessDelta _access = new(image.Access);
     private long _nextProducerId = image.NextProducerId;
     private LossesImage _losses = image.Losses;
+    private BookkeepingImage _bookkeeping = image.Bookkeeping;
     private MirrorsImage _mirrors = image.Mirrors;
     private ImmutableDictionary<string, DeletedTopic> _deletedNames = image.DeletedTopics;
     private ImmutableSortedDictionary<long, int> _offsetsEpochsByFork = image.OffsetsEpochsByFork;
@@ -64,6 +65,9 @@ public sealed class MetadataDelta(MetadataImage image)
                 break;
             case RemoveTopicRecord removed:
                 Replay(removed);
+                break;
+            case ConfigRecord config when BookkeepingAsSettings.TryRead(config, _bookkeeping) is { } typed:
+                Replay(typed);
                 break;
             case ConfigRecord config:
                 Replay(config);
@@ -110,6 +114,9 @@ public sealed class MetadataDelta(MetadataImage image)
             case IMessage when MirrorRecords.IsMirrorRecord(record):
                 _mirrors = MirrorRecords.Apply(_mirrors, record);
                 break;
+            case IMessage when _bookkeeping.TryApply(record) is { } bookkeeping:
+                _bookkeeping = bookkeeping;
+                break;
             case NoOpRecord:
                 break;
             default:
@@ -155,6 +162,7 @@ public sealed class MetadataDelta(MetadataImage image)
         {
             Access = _access.Apply(),
             Losses = _losses,
+            Bookkeeping = _bookkeeping,
             Mirrors = _mirrors,
             DeletedTopics = _deletedNames,
             OffsetsEpochsByFork = _offsetsEpochsByFork,
@@ -366,6 +374,9 @@ public sealed class MetadataDelta(MetadataImage image)
         var (topic, partitions) = GetTopicForUpdate(record.TopicId);
         var changed = topic with { ContinuedLogId = record.ContinuedLogId, History = HistoryRecords.Read(record) };
         _changedTopics[record.TopicId] = new TopicInProgress(changed, partitions);
+
+        // The topic's settings show its history, and services cache them.
+        _changedConfigs.Add(ConfigResource.Topic(topic.Name));
     }
 
     private void Replay(LossRecord record)

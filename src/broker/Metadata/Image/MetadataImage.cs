@@ -37,6 +37,8 @@ public sealed record MetadataImage(
 
     internal LossesImage Losses { get; init; } = LossesImage.Empty;
 
+    internal BookkeepingImage Bookkeeping { get; init; } = BookkeepingImage.Empty;
+
     /// <summary>The most recently deleted topics, by name.</summary>
     internal ImmutableDictionary<string, DeletedTopic> DeletedTopics { get; init; } = [];
 

@@ -91,6 +91,11 @@ public static class MetadataRecords
         LogHistoryRecord.ApiKey when LogHistoryRecord.TryRead(ref reader, version, out var read) => read,
         DeletedTopicRecord.ApiKey when DeletedTopicRecord.TryRead(ref reader, version, out var read) => read,
         RecoveryForkRecord.ApiKey when RecoveryForkRecord.TryRead(ref reader, version, out var read) => read,
+        NodeIdRecord.ApiKey when NodeIdRecord.TryRead(ref reader, version, out var read) => read,
+        VoterLedgerRecord.ApiKey when VoterLedgerRecord.TryRead(ref reader, version, out var read) => read,
+        AwaitedSurvivorRecord.ApiKey when AwaitedSurvivorRecord.TryRead(ref reader, version, out var read) => read,
+        BalancerMoveRecord.ApiKey when BalancerMoveRecord.TryRead(ref reader, version, out var read) => read,
+        UnplacedReplicasRecord.ApiKey when UnplacedReplicasRecord.TryRead(ref reader, version, out var read) => read,
         _ => null,
     };
 
@@ -128,6 +133,11 @@ public static class MetadataRecords
         LogHistoryRecord => (LogHistoryRecord.ApiKey, LogHistoryRecord.HighestVersion),
         DeletedTopicRecord => (DeletedTopicRecord.ApiKey, DeletedTopicRecord.HighestVersion),
         RecoveryForkRecord => (RecoveryForkRecord.ApiKey, RecoveryForkRecord.HighestVersion),
+        NodeIdRecord => (NodeIdRecord.ApiKey, NodeIdRecord.HighestVersion),
+        VoterLedgerRecord => (VoterLedgerRecord.ApiKey, VoterLedgerRecord.HighestVersion),
+        AwaitedSurvivorRecord => (AwaitedSurvivorRecord.ApiKey, AwaitedSurvivorRecord.HighestVersion),
+        BalancerMoveRecord => (BalancerMoveRecord.ApiKey, BalancerMoveRecord.HighestVersion),
+        UnplacedReplicasRecord => (UnplacedReplicasRecord.ApiKey, UnplacedReplicasRecord.HighestVersion),
         _ => throw new ArgumentException($"{record.GetType().Name} is no metadata record."),
     };
 }

@@ -31,17 +31,21 @@ internal sealed class StateAsSettings(ConfigResource resource, Dictionary<string
     /// <summary>The records of an append as all registered brokers can read them.</summary>
     public static IReadOnlyList<IMessage> ForAppend(MetadataImage image, IReadOnlyList<IMessage> records)
     {
-        if (HasTypedRecords(image) || !records.Any(record => IsTyped(record) || record is RemoveTopicRecord))
+        if (HasTypedRecords(image))
         {
             return records;
         }
 
-        return [.. ReplaceTypedRecords(image, records, image.With(records))];
+        var changesState = records.Any(record => IsTyped(record) || record is RemoveTopicRecord);
+        var replaced = changesState ? ReplaceTypedRecords(image, records, image.With(records)) : records;
+        return [.. replaced.SelectMany(BookkeepingAsSettings.Write)];
     }
 
     /// <summary>The records of a snapshot as all registered brokers can read them.</summary>
     public static IEnumerable<IMessage> ForSnapshot(MetadataImage image, IEnumerable<IMessage> records) =>
-        HasTypedRecords(image) ? records : ReplaceTypedRecords(MetadataImage.Empty, records, image);
+        HasTypedRecords(image)
+            ? records
+            : ReplaceTypedRecords(MetadataImage.Empty, records, image).SelectMany(BookkeepingAsSettings.Write);
 
     /// <returns>
     /// Whether to translate at once, because the record removes a mirror. The next batch may create one of that name.

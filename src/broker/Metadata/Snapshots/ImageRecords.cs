@@ -85,7 +85,8 @@ public static class ImageRecords
         var recoveryForks = image.OffsetsEpochsByFork.Select(
             fork => new RecoveryForkRecord { ForkId = fork.Key, OffsetsLeaderEpoch = fork.Value });
         var losses = image.Losses.All.Select(loss => loss.ToRecord());
-        return [.. histories, .. deletedTopics, .. recoveryForks, .. MirrorRecords.Of(image.Mirrors), .. losses];
+        var mirrors = MirrorRecords.Of(image.Mirrors);
+        return [.. histories, .. deletedTopics, .. recoveryForks, .. mirrors, .. losses, .. image.Bookkeeping.ToRecords()];
     }
 
     private static IEnumerable<ConfigRecord> CreateConfigRecords(MetadataImage image) =>

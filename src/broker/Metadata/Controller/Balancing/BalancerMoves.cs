@@ -28,12 +28,10 @@ internal sealed class BalancerMoves(Action<string> log)
 
     private Dictionary<(Guid TopicId, int Partition), Tracked> _tracked = [];
 
-    private sealed class Tracked(string text)
+    private sealed class Tracked(StoredMove? move)
     {
-        public string Text => text;
-
         /// <summary>Null if an operator has taken the partition over.</summary>
-        public StoredMove? Move { get; } = StoredMove.TryParse(text);
+        public StoredMove? Move => move;
 
         /// <summary>When this controller first saw the move finished or taken over; null while it runs.</summary>
         public TimeSpan? EndedAt { get; set; }
@@ -68,7 +66,7 @@ internal sealed class BalancerMoves(Action<string> log)
         var leftNow = move.From.Where(id => !BalancerSettings.IsGoneOrLeaving(image, id));
         var stored = new StoredMove(
             move.To, Adding: [.. move.To.Except(move.From)], Left: [.. leftEarlier.Union(leftNow).Except(move.To)]);
-        return BalancerRecords.WriteMove(key, stored.ToString());
+        return BalancerRecords.WriteMove(key, stored);
     }
 
     /// <summary>Reads the stored moves. The other members reflect the image of the last call.</summary>
@@ -77,17 +75,17 @@ internal sealed class BalancerMoves(Action<string> log)
     {
         var removals = new List<IMessage>();
         var loaded = new Dictionary<(Guid TopicId, int Partition), Tracked>();
-        foreach (var (key, text) in BalancerRecords.ReadMoves(image))
+        foreach (var (key, move) in image.Bookkeeping.Moves.OrderBy(entry => entry.Key))
         {
             var known = _tracked.GetValueOrDefault(key);
-            var tracked = known?.Text == text ? known : new Tracked(text);
+            var tracked = known is not null && known.Move == move ? known : new Tracked(move);
             if (image.FindTopic(key.TopicId) is { } topic && UpdateState(tracked, topic, key.Partition, now))
             {
                 loaded[key] = tracked;
             }
             else
             {
-                removals.Add(BalancerRecords.WriteMove(key, text: null));
+                removals.Add(BalancerRecords.ForgetMove(key));
             }
         }
 
@@ -110,7 +108,7 @@ internal sealed class BalancerMoves(Action<string> log)
                 && changes.ChangePartition(topic, key.Partition, partition, reverted) is { } record)
             {
                 records.Add(record);
-                records.Add(BalancerRecords.WriteMove(key, text: null));
+                records.Add(BalancerRecords.ForgetMove(key));
                 var brokers = string.Join(',', partition.AddingReplicas);
                 log($"{topic.Name}-{key.Partition}: called off, since one of the brokers {brokers} {reason}");
             }

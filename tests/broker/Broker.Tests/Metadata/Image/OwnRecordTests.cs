@@ -1,3 +1,5 @@
+using Milena.Metadata.Controller;
+using Milena.Metadata.Controller.Balancing;
 using Milena.Metadata.Image;
 using Milena.Metadata.Log;
 using Milena.Metadata.Migrations;
@@ -22,7 +24,7 @@ public sealed class OwnRecordTests
         var typed = Images.Of(Images.Level(6));
         var old = Images.Of(Images.Level(5));
         var oldLog = new List<IMessage>();
-        for (var step = 0; step < 80; step++)
+        for (var step = 0; step < 120; step++)
         {
             var records = CreateChange(typed, random);
             typed = typed.Apply(Transmit(records));
@@ -57,6 +59,27 @@ public sealed class OwnRecordTests
         Assert.Equal(7, image.OffsetsEpochsByFork[TopicForks.MinId]);
     }
 
+    [Theory]
+    [InlineData(ConfigResourceType.Broker, "given-ids", "AQIDBAUGBwgJCgsMDQ4PEA", "1001")]
+    [InlineData(ConfigResourceType.Broker, "voters", "count", "3")]
+    [InlineData(ConfigResourceType.Broker, "voters", "released", "4:AQIDBAUGBwgJCgsMDQ4PEA,2:AQIDBAUGBwgJCgsMDQ4PEQ")]
+    [InlineData(ConfigResourceType.BrokerLogger, "awaited-survivors", "2", "true")]
+    [InlineData(ConfigResourceType.BrokerLogger, "balancer-moves", "0102030405060708090a0b0c0d0e0f10-7", "1,2,4;4;")]
+    [InlineData(ConfigResourceType.BrokerLogger, "balancer-moves", "0102030405060708090a0b0c0d0e0f10-7", "held")]
+    [InlineData(ConfigResourceType.BrokerLogger, "balancer-unplaced", "3", "12")]
+    public void The_bookkeeping_of_a_release_is_typed_and_written_back_only_below_level_6(
+        ConfigResourceType type, string resource, string name, string value)
+    {
+        var setting = new ConfigRecord { ResourceType = (sbyte)type, ResourceName = resource, Name = name, Value = value };
+
+        var image = Images.Of(Images.Level(5), setting);
+
+        Assert.Empty(image.Configs);
+        var written = Assert.Single(ImageRecords.Of(image).OfType<ConfigRecord>(), record => record.Value is not null);
+        Assert.Equal(MetadataRecords.Encode(setting), MetadataRecords.Encode(written));
+        Assert.Empty(ImageRecords.Of(image.Apply(Images.Level(6))).OfType<ConfigRecord>());
+    }
+
     private static MetadataImage Restore(MetadataImage image) => Images.Of(Transmit(ImageRecords.Of(image)));
 
     private static IMessage[] Transmit(IEnumerable<IMessage> records) =>
@@ -83,7 +106,7 @@ public sealed class OwnRecordTests
             return [CreateTopic(id, mirror, random), Images.Topic($"topic{number}", id)];
         }
 
-        return random.Next(12) switch
+        return random.Next(15) switch
         {
             0 => [new RemoveMirrorRecord { Name = mirror }],
             1 => [new RemoveTopicRecord { TopicId = id }],
@@ -92,9 +115,22 @@ public sealed class OwnRecordTests
             4 => [MirrorRecords.CreateTruncationRecord(id, random.Next(3), new(new(random.Next(), 1, 2), number))],
             5 or 6 => [CreateHistory(id, random)],
             7 or 8 => [CreateCopy(mirror, random)],
+            9 or 10 or 11 => [CreateBookkeeping(id, number, random)],
             _ => [CreateTopic(id, mirror, random)],
         };
     }
+
+    private static IMessage CreateBookkeeping(Guid id, int number, Random random) => random.Next(8) switch
+    {
+        0 => new NodeIdRecord { DirectoryId = id, NodeId = random.Next() },
+        1 => new VoterLedger(number, [new(number, id)]).ToRecord(),
+        2 => new VoterLedger(Count: null, Released: []).ToRecord(),
+        3 => new AwaitedSurvivorRecord { BrokerId = number, IsAwaited = random.Next(2) == 0 },
+        4 => new UnplacedReplicasRecord { BrokerId = number, ReplicaCount = random.Next(3) },
+        5 => BalancerRecords.WriteMove((id, 0), new([1, number], [number], [])),
+        6 => BalancerRecords.WriteMove((id, 0), move: null),
+        _ => BalancerRecords.ForgetMove((id, 0)),
+    };
 
     private static MirrorRecord CreateMirror(string name, Random random) => new()
     {
