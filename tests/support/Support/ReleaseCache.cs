@@ -122,6 +122,7 @@ public static partial class ReleaseCache
                 "-p:NuGetAudit=false",
                 "-p:TreatWarningsAsErrors=false",
                 "-p:RollForward=Major",
+                $"-p:PathMap={sources}=/milena",
                 $"-p:SourceRevisionId={commit}");
 
             // The folder gets its name last, so that an interrupted copy is not taken for a release.

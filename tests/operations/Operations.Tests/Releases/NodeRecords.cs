@@ -64,24 +64,21 @@ internal static class NodeRecords
         }
 
         /// <summary>Adds a topic's records and own settings.</summary>
-        /// <param name="isRestored">A restore gives the topic another id and history, which are then left out.</param>
+        /// <param name="isRestored">A restore gives the topic another id, which is then left out.</param>
         public async Task DescribeTopicAsync(Facts facts, string topic, bool isRestored)
         {
-            string[] historySettings = ["milena.log.id", "milena.forks"];
             var description = await node.Admin.DescribeTopicAsync(topic);
             var settings = await node.ReadSettingsAsync(ConfigResource.Topic(topic), ConfigSource.Topic);
 
             // A restore sets what the topic has inherited from its broker.
             settings.Remove("retention.ms=-1");
-            var history = settings.Where(setting => historySettings.Contains(setting.Split('=')[0])).ToList();
             facts[$"{topic}: records"] = [.. (await node.ReadAsync(topic)).Select(FormatRecord)];
-            facts.AddSorted(
-                $"{topic}: settings", settings.Except(history).Append($"{description.Partitions.Count} partitions"));
+            facts.AddSorted($"{topic}: settings", settings.Append($"{description.Partitions.Count} partitions"));
             if (!isRestored)
             {
                 var starts = await node.Admin.ListOffsetsAsync(topic, OffsetSpec.Earliest);
                 var startLines = starts.Select(start => $"partition {start.Key} starts at {start.Value.Offset}");
-                facts.AddSorted($"{topic}: log", [$"id {description.Id}", .. startLines, .. history]);
+                facts.AddSorted($"{topic}: log", [$"id {description.Id}", .. startLines]);
             }
         }
 
@@ -91,6 +88,14 @@ internal static class NodeRecords
                 .Where(setting => setting.Source == source)
                 .Select(setting => $"{setting.Name}={setting.Value}"),
         ];
+
+        /// <summary>Adds a topic's setting that brokers tell only if it is asked for by itself.</summary>
+        public async Task DescribeUnlistedSettingAsync(Facts facts, string topic, string name)
+        {
+            var resource = ConfigResource.Topic(topic);
+            var settings = await node.Admin.DescribeConfigsAsync([resource], [name]);
+            facts[$"{topic}: {name}"] = [$"{settings.Values[resource].GetValueOrDefault(name)?.Value}"];
+        }
 
         /// <summary>Waits for the first partition's markers, which are written after a transaction has ended.</summary>
         public Task WhenTransactionsHaveEndedAsync(string topic) => Wait.UntilAsync(async () =>

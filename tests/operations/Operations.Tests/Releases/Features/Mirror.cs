@@ -105,6 +105,16 @@ internal sealed class Mirror(Fixture fixture) : Feature(fixture, "0.3.0")
             return;
         }
 
+        if (Fixture.IsAtLeast("0.4.0"))
+        {
+            await Node.DescribeUnlistedSettingAsync(facts, Forced, "milena.forks");
+        }
+
+        if (Fixture.IsAtLeast("0.5.0"))
+        {
+            await Node.DescribeUnlistedSettingAsync(facts, Forced, "milena.log.id");
+        }
+
         // The exit code tells the mirror's health, which is unknown just after a start.
         var printed = await Node.RunCommandAsync(
             "mirror", "status", Name, "--settings", "--output", "json", "--server", Node.Address);
