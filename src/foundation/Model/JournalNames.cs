@@ -5,7 +5,8 @@ namespace Milena.Model;
 /// <summary>The names of a log directory's journal files, and of the markers that tie segments to them.</summary>
 internal static class JournalNames
 {
-    public const string FilePrefix = "journal-";
+    /// <summary>It has no dash, so that no topic can give a partition's folder the same name.</summary>
+    public const string FilePrefix = "journal.";
     public const string MarkerSuffix = ".journal";
 
     private const int OffsetDigits = 20;

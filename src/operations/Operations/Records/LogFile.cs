@@ -40,7 +40,7 @@ public static class LogFile
         if (file.LacksJournal)
         {
             throw new IOException(
-                "Its newest records may be only in the journal. Put journal-0 and journal-1 beside its folder, "
+                "Its newest records may be only in the journal. Put journal.0 and journal.1 beside its folder, "
                 + "or delete the folder's *.journal file to go without them.");
         }
     }

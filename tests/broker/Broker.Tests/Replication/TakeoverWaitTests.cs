@@ -470,7 +470,7 @@ public sealed class TakeoverWaitTests
         }
 
         var disk = cluster.DiskOf(1);
-        disk.DeleteFile(Path.Combine(Path.GetDirectoryName(folder)!, "journal-0"));
+        disk.DeleteFile(Path.Combine(Path.GetDirectoryName(folder)!, "journal.0"));
         var segment = LogFiles.Path(folder, 0, LogFiles.LogSuffix);
         var earlierBatches = disk.Content(segment)[..^batch.Length];
         if (earlierBatches.Length > 0)

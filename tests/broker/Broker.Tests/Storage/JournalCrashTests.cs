@@ -277,7 +277,7 @@ public sealed class JournalCrashTests
         private void ProbeWithDamagedJournal()
         {
             var disk = _disk.CopyAfterCrash(_random);
-            foreach (var path in disk.AllFiles.Where(path => Path.GetFileName(path) is "journal-0" or "journal-1"))
+            foreach (var path in disk.AllFiles.Where(path => Path.GetFileName(path) is "journal.0" or "journal.1"))
             {
                 FileDamage.Apply(disk, path, _random);
             }

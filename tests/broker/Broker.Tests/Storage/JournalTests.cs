@@ -27,7 +27,7 @@ public sealed class JournalTests : IDiskErrorSink, IDisposable
 
         _directory.Journal.Commit(logs.Select(Append).ToList());
 
-        Assert.Equal(["journal-0"], synced);
+        Assert.Equal(["journal.0"], synced);
         using var recovered = Load(_disk.CopyAfterCrash(new Random(1)));
         Assert.All(
             logs, log => Assert.Equal(LogFixture.ReadAll(log), LogFixture.ReadAll(recovered.Logs[log.TopicPartition])));

@@ -61,9 +61,9 @@ public sealed class PartitionFileTests : IDisposable
         byte[][] batches = [BuildBatch(0, "a"), BuildBatch(1, "b"), BuildBatch(2, "c")];
         byte[] content = [.. batches[0], .. areZeros ? new byte[tornBytes] : batches[1][..tornBytes]];
         var segment = WriteMarkedSegment(content);
-        WriteJournal("journal-0", Key, batches[0].Length + batches[1].Length, batches[2]);
-        WriteJournal("journal-0", Key + 1, batches[0].Length, BuildBatch(7, "cancelled"));
-        WriteJournal("journal-1", Key, batches[0].Length, batches[1]);
+        WriteJournal("journal.0", Key, batches[0].Length + batches[1].Length, batches[2]);
+        WriteJournal("journal.0", Key + 1, batches[0].Length, BuildBatch(7, "cancelled"));
+        WriteJournal("journal.1", Key, batches[0].Length, batches[1]);
 
         var read = await LogFile.ReadAsync(segment).ToListAsync();
 
@@ -75,7 +75,7 @@ public sealed class PartitionFileTests : IDisposable
     public async Task A_hole_before_the_batches_of_the_journal_is_damage()
     {
         var segment = WriteMarkedSegment(new byte[100]);
-        WriteJournal("journal-0", Key, position: 100, BuildBatch(1, "b"));
+        WriteJournal("journal.0", Key, position: 100, BuildBatch(1, "b"));
 
         Assert.NotNull(Assert.Single(await LogFile.ReadAsync(segment).ToListAsync()).Problem);
     }
