@@ -21,7 +21,8 @@ internal static class JournalClient
     /// <param name="round">The round whose events each actor adds; negative to only recover them.</param>
     /// <param name="moreSettings">Those of <c>milena.persistence</c> that only some libraries know.</param>
     /// <returns>The sequence number and state of each actor.</returns>
-    public static async Task<string[]> RunAsync(string address, int round, string moreSettings, IEnumerable<string> actors)
+    public static async Task<string[]> RunAsync(
+        string address, int round, string moreSettings, IEnumerable<string> actors)
     {
         var settings = ConfigurationFactory.ParseString($$"""
             akka { loglevel = OFF, stdout-loglevel = OFF }
