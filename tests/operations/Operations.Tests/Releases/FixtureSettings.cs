@@ -13,6 +13,7 @@ internal static class FixtureSettings
         "log.retention.ms=-1",
         $"log.cleaner.delete.retention.ms={TwoCenturiesMs}",
         $"offsets.retention.minutes={int.MaxValue}",
+        $"offsets.retention.check.interval.ms={int.MaxValue}",
         $"delegation.token.expiry.time.ms={TwoCenturiesMs}",
         $"delegation.token.max.lifetime.ms={TwoCenturiesMs}",
         $"transaction.abort.timed.out.transaction.cleanup.interval.ms={int.MaxValue}",
