@@ -37,7 +37,12 @@ internal sealed class DynamicSettings(Fixture fixture) : Feature(fixture, "0.1.0
         if (Fixture.IsAtLeast("0.3.0"))
         {
             await Node.DescribeTopicAsync(facts, Noted, Fixture.IsRestored);
-            await Node.DescribeUnlistedSettingAsync(facts, Noted, "milena.note");
+
+            // Backups have notes from 0.5.0 on.
+            if (!Fixture.IsRestored || Fixture.IsAtLeast("0.5.0"))
+            {
+                await Node.DescribeUnlistedSettingAsync(facts, Noted, "milena.note");
+            }
         }
 
         if (Fixture.IsRestored)

@@ -34,6 +34,13 @@ internal sealed class KeyIndexedTopic(Fixture fixture) : Feature(fixture, "0.4.0
     public override async Task DescribeAsync(Facts facts)
     {
         await Node.DescribeTopicAsync(facts, Topic, Fixture.IsRestored);
+        if (Fixture.IsRestored && !Fixture.IsAtLeast("0.5.0"))
+        {
+            // The restore makes these defaults the topic's own settings.
+            string[] added = ["cleanup.policy=delete", "retention.bytes=-1"];
+            facts[$"{Topic}: settings"] = [.. facts[$"{Topic}: settings"].Except(added)];
+        }
+
         foreach (var key in Keys)
         {
             var records = Node.Client.Keys.ReadAsync<string, string>(Topic, key);
