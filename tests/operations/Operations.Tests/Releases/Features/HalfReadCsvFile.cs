@@ -6,7 +6,7 @@ namespace Milena.Operations.Tests.Releases.Features;
 
 /// <summary>
 /// A stopped source in the middle of a CSV file. The rest must be read as the release has read the whole file into a
-/// second topic, although releases guess its layout and types in different ways.
+/// second topic, although releases guess its layout in different ways.
 /// </summary>
 internal sealed class HalfReadCsvFile(Fixture fixture) : ConnectorFeature(fixture, Half)
 {
@@ -69,7 +69,11 @@ internal sealed class HalfReadCsvFile(Fixture fixture) : ConnectorFeature(fixtur
         File.Move($"{Folder}/sales{round}.part", $"{Folder}/sales{round}.csv");
         await CallAsync(HttpMethod.Put, $"{Half}/resume");
         var values = await Node.ReadValuesAsync(Half, RowCount + round);
-        Assert.Equal(await Node.ReadValuesAsync(Whole, RowCount), values.Take(RowCount));
+        var whole = await Node.ReadValuesAsync(Whole, RowCount);
+        Assert.Equal(whole.Take(RowsBeforeStop), values.Take(RowsBeforeStop));
+        Assert.Equal(
+            whole.Select(WithCodesAsText).Skip(RowsBeforeStop),
+            values.Take(RowCount).Skip(RowsBeforeStop).Select(value => JsonNode.Parse(value)!.ToJsonString()));
         Assert.Equal(
             Enumerable.Range(1, round).Select(later => $$"""{"name":"later","round":{{later}}}"""),
             values.Skip(RowCount));
@@ -79,6 +83,15 @@ internal sealed class HalfReadCsvFile(Fixture fixture) : ConnectorFeature(fixtur
     {
         await base.DescribeAsync(facts);
         facts[$"{Whole}: values"] = [.. await Node.ReadValuesAsync(Whole, RowCount)];
+    }
+
+    /// <summary>Releases up to 0.3.0 took these codes for numbers. The unread rows get today's types.</summary>
+    private static string WithCodesAsText(string value, int index)
+    {
+        var row = JsonNode.Parse(value)!;
+        row["Steuernummer"] = $"974 760 {673 + index}";
+        row["Artikel"] = $"{2310009 + index}E13";
+        return row.ToJsonString();
     }
 
     private JsonObject CreateSettings(string topic) => new()
