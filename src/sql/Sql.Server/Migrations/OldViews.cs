@@ -81,7 +81,12 @@ internal static partial class OldViews
         }
     }
 
-    /// <summary>Matches the functions and operators that make jsonb, or return what a pattern has matched.</summary>
-    [GeneratedRegex(@"jsonb|->(?!>)|#>(?!>)|regexp|substring", RegexOptions.IgnoreCase)]
+    /// <summary>
+    /// Matches the functions and operators that make jsonb, or return what a pattern has matched. A substring of a
+    /// column from a number has no pattern.
+    /// </summary>
+    [GeneratedRegex(
+        """jsonb|->(?!>)|#>(?!>)|\bregexp_|\bsubstring\s*\((?!\s*[\w.:"]+\s*(,|\sfrom\s)\s*\d)""",
+        RegexOptions.IgnoreCase)]
     private static partial Regex ChangedFeature();
 }

@@ -52,6 +52,7 @@ internal sealed class PlanFactory(Catalog catalog, IReadOnlySet<string> usedGrou
         CreatedAt = replaced.CreatedAt ?? plan.CreatedAt,
         IsTakenOver = replaced.IsTakenOver,
         Rebuild = replaced.Rebuild,
+        Outdated = replaced.Outdated ?? plan.Outdated,
     };
 
     /// <summary>

@@ -91,6 +91,8 @@ public sealed class OldViewTests(BrokerFixture broker) : IClassFixture<BrokerFix
 
     [Theory]
     [InlineData("SELECT amount FROM sales WHERE amount > 1", false)]
+    [InlineData("SELECT amount FROM sales WHERE substring(amount::text, 1, 2) <> ''", false)]
+    [InlineData("SELECT amount FROM sales WHERE substring(amount::text, '1|10') = '10'", true)]
     [InlineData("SELECT amount FROM sales WHERE to_jsonb(amount) = '2.0'", true)]
     public void Only_a_filter_whose_meaning_may_have_changed_is_outdated(string query, bool isOutdated)
     {

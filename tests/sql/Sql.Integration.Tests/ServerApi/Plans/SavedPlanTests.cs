@@ -264,6 +264,25 @@ public sealed class SavedPlanTests
             new RecoverQuery(query.Id, query.Group, step) { NewGroup = "new" }.ApplyTo(query);
     }
 
+    [Fact]
+    public void A_replaced_table_keeps_its_rounded_state_and_so_stays_outdated()
+    {
+        const string Query = "TABLE t AS SELECT n, SUM(a * a) AS v FROM orders";
+        using var host = CreateHostWithTopics();
+        var engine = new Engine(host, new Dictionary<string, string>());
+        engine.Execute(
+            engine.Parse("CREATE STREAM orders (n INT, a DECIMAL(18, 9)) WITH (KAFKA_TOPIC='orders', FORMAT='JSON');")
+                .Single());
+        var statement = engine.Parse($"CREATE {Query} WHERE n > 0 GROUP BY n;").Single();
+        var plan = JsonNode.Parse(SavedPlan.Write(engine.Prepare(statement, engine.Settings)!))!.AsObject();
+        plan.Remove("exactNumbers");
+        ApplySaved(engine, plan, statement);
+
+        engine.Execute(engine.Parse($"CREATE OR REPLACE {Query} WHERE n > 1 GROUP BY n;").Single());
+
+        Assert.NotNull(Assert.Single(engine.Queries).Outdated);
+    }
+
     [Theory]
     [InlineData("a")]
     [InlineData("CAST(a AS STRING)")]
