@@ -110,6 +110,23 @@ public sealed class FileLayoutTests
         Assert.Equal("windows-1252", records[0].SourceOffset["charset"]);
     }
 
+    [Theory]
+    [InlineData("Bonn\nUlm\nK")]
+    [InlineData("Köln\nUlm\nK")]
+    public async Task A_begun_file_that_ends_within_a_character_stays_in_UTF_8(string text)
+    {
+        await using var source = FolderSource.Of<SpoolDirLineDelimitedSourceConnector>();
+        var path = source.Write("a.txt", text);
+        await File.AppendAllBytesAsync(path, new byte[] { 0xC3 });
+        SetOffsetAfterFirstRecord(source, path, ("rules", 3L));
+        await source.StartAsync();
+
+        var records = await source.ReadAsync(2);
+
+        Assert.Equal(["Ulm", "K\uFFFD"], Rows.Of(records));
+        Assert.Null(records[0].SourceOffset.GetValueOrDefault("charset"));
+    }
+
     [Fact]
     public async Task Another_code_page_of_release_0_5_fails_the_task_until_it_is_named()
     {

@@ -80,7 +80,8 @@ internal sealed class FileLayoutMigration(FileFormat format, ConfigValues config
     private static Encoding? FindCodePage(OpenedFile file, string setting, CancellationToken cancellation)
     {
         var guess = Charsets.ResolveEncoding(file, given: null, setting, out var notices, cancellation);
-        if (notices.Count == 0)
+        using var content = file.OpenContent();
+        if (notices.Count == 0 || InvalidBytes.Find(content, Encoding.UTF8, cancellation) is { IsDamage: true })
         {
             return null;
         }

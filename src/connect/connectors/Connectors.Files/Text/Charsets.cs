@@ -34,7 +34,8 @@ internal static class Charsets
         }
 
         var problem = $"Line {invalid.Line} is not in {Encodings.NameOf(encoding)}";
-        if (known is null && !invalid.FollowsNonAsciiLines && Guess(invalid.Block) is { } guessed and not UTF8Encoding)
+        var mayBeCodePage = known is null && !invalid.IsDamage;
+        if (mayBeCodePage && Guess(invalid.Block) is { } guessed and not (UTF8Encoding or ASCIIEncoding))
         {
             notices = [$"{problem}, so the file is read as {guessed.WebName}. That is a guess: {setting} decides."];
             return guessed;

@@ -11,6 +11,9 @@ internal sealed record InvalidBytes(long Line, byte[] Block, bool IsCutOff, bool
 {
     private const int BlockBytes = 32 << 10;
 
+    /// <summary>Whether the file is in the encoding after all, and only damaged or incomplete.</summary>
+    public bool IsDamage => IsCutOff || FollowsNonAsciiLines;
+
     /// <returns>Null if all bytes are valid.</returns>
     public static InvalidBytes? Find(Stream content, Encoding encoding, CancellationToken cancellation)
     {
