@@ -7,6 +7,9 @@ namespace Milena.Metadata.Controller;
 /// <summary>Adds the forks that a mirror or a restore brings from another copy of a topic.</summary>
 internal static class ForkDecisions
 {
+    /// <summary>Of all forks of a topic together. They are one record, which must fit into a fetch of the quorum.</summary>
+    private const int MaxOffsets = 500_000;
+
     public static Decision Add(MetadataImage image, AddForksRequest request)
     {
         if (image.FindTopic(request.Topic) is not { } topic)
@@ -22,6 +25,11 @@ internal static class ForkDecisions
         }
 
         var forks = topic.History.Forks.Union(TopicForks.Of(given));
+        if (forks.All.Sum(fork => fork.StartOffsets.Length) > MaxOffsets)
+        {
+            return Reject(ErrorCode.InvalidRequest, $"A topic's forks may have {MaxOffsets} offsets in all.");
+        }
+
         var record = HistoryRecords.Create(topic.Id, topic.ContinuedLogId, forks);
         var records = HasOtherForks(topic, record) ? BeginLeaderEpochs(topic).Prepend(record) : [];
         return new Decision([.. records], new AddForksResponse());

@@ -14,10 +14,18 @@ public readonly record struct ComparedLine(int? Old, int? New, bool IsSame);
 /// <summary>Computes a side-by-side diff of two texts, in which common lines are aligned.</summary>
 public static class LineComparison
 {
+    /// <summary>Of both texts together. Aligning takes up to the square of it in steps, and cannot be cancelled.</summary>
+    private const int MaxAlignedLines = 10_000;
+
     private static readonly CustomFunctionChunker Lines = new(text => text.Split('\n'));
 
     public static IReadOnlyList<ComparedLine> Compare(string old, string now)
     {
+        if (old.Count('\n') + now.Count('\n') > MaxAlignedLines)
+        {
+            return CompareByNumber(old.Split('\n'), now.Split('\n'));
+        }
+
         var diff = Differ.Instance.CreateDiffs(old, now, ignoreWhiteSpace: false, ignoreCase: false, Lines);
         var lines = new List<ComparedLine>();
         var oldLine = 0;
@@ -49,4 +57,12 @@ public static class LineComparison
             }
         }
     }
+
+    private static List<ComparedLine> CompareByNumber(string[] old, string[] now) =>
+    [
+        .. Enumerable.Range(0, Math.Max(old.Length, now.Length)).Select(line => new ComparedLine(
+            Old: line < old.Length ? line : null,
+            New: line < now.Length ? line : null,
+            IsSame: old.ElementAtOrDefault(line) == now.ElementAtOrDefault(line))),
+    ];
 }

@@ -84,6 +84,17 @@ public sealed class SchemaComparisonTests
         Assert.Equal(expected, string.Join(' ', pairs));
     }
 
+    [Fact]
+    public void Very_long_texts_are_compared_by_line_number()
+    {
+        var lines = Enumerable.Range(0, 6000).ToList();
+
+        var compared = LineComparison.Compare(string.Join('\n', lines), string.Join('\n', lines.Prepend(0)));
+
+        Assert.Equal([new(0, 0, IsSame: true), new(1, 1, IsSame: false)], compared.Take(2));
+        Assert.Equal(new ComparedLine(Old: null, 6000, IsSame: false), compared[^1]);
+    }
+
     private static string LineAt(string type, string schema, string path)
     {
         var text = SchemaLayout.Format(type, schema);

@@ -65,6 +65,10 @@ public sealed class ConfigEffectTests
 
         Assert.Equal([ends, [7]], topic.History.Forks.All.Select(fork => fork.StartOffsets.ToList()));
         Assert.Equal(2, topic.Partitions[0].LeaderEpoch);
+
+        request.Forks = [new() { Id = TopicForks.MinId + 1, StartOffsets = [.. Enumerable.Repeat(0L, 495_001)] }];
+        var oversized = Assert.IsType<AddForksResponse>(ForkDecisions.Add(image, request).Response);
+        Assert.Equal(ErrorCode.InvalidRequest, oversized.ErrorCode);
     }
 
     [Theory]
