@@ -48,7 +48,7 @@ internal static class BatchValidator
         var bound = rules.MaxDecompressedBytes > 0
             ? rules.MaxDecompressedBytes
             : Compression.DecompressedBound(records.Length);
-        error = Compression.Decompress(header.Codec, records, bound, out var decompressed, out var reason);
+        error = Compression.Decompress(header.Codec, records, bound, out var decompressed, out var reason, isNew: true);
         if (error != ErrorCode.None)
         {
             return Reject(error, reason);

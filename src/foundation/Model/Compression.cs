@@ -84,6 +84,9 @@ internal static class Compression
         Decompress(codec, input, maxOutputBytes, out output, out reason) == ErrorCode.None;
 
     /// <summary>Unpacks <paramref name="input"/> into a pooled buffer that the caller disposes.</summary>
+    /// <param name="isNew">
+    /// Whether the payload is yet to be stored. A stored one may lack the end of its gzip stream, behind its records.
+    /// </param>
     /// <returns>
     /// <see cref="ErrorCode.MessageTooLarge"/> when the payload unpacks to more than <paramref name="maxOutputBytes"/>,
     /// <see cref="ErrorCode.CorruptMessage"/> when it is not valid for the codec. In both cases,
@@ -94,7 +97,8 @@ internal static class Compression
         ReadOnlySpan<byte> input,
         int maxOutputBytes,
         out PooledBytes? output,
-        out string reason)
+        out string reason,
+        bool isNew = false)
     {
         var error = ErrorCode.CorruptMessage;
         var estimatedBytes = Math.Max(4096L, (long)input.Length * 3);
@@ -105,7 +109,7 @@ internal static class Compression
             reason = codec switch
             {
                 CompressionCodec.None => CopyUncompressed(input, buffer, maxOutputBytes),
-                CompressionCodec.Gzip => DecompressGzip(input, buffer, maxOutputBytes),
+                CompressionCodec.Gzip => DecompressGzip(input, buffer, maxOutputBytes, isNew),
                 CompressionCodec.Snappy => SnappyFraming.Decompress(input, buffer, maxOutputBytes),
                 CompressionCodec.Lz4 => Lz4Framing.Decompress(input, buffer, maxOutputBytes),
                 CompressionCodec.Zstd => DecompressZstd(input, buffer, maxOutputBytes),
@@ -181,7 +185,7 @@ internal static class Compression
         return "";
     }
 
-    private static string DecompressGzip(ReadOnlySpan<byte> input, PooledBytes output, int maxOutputBytes)
+    private static string DecompressGzip(ReadOnlySpan<byte> input, PooledBytes output, int maxOutputBytes, bool isNew)
     {
         using var decoder = new GZipDecoder();
         while (true)
@@ -202,7 +206,7 @@ internal static class Compression
                 case OperationStatus.InvalidData:
                     return "The gzip payload is damaged.";
                 case OperationStatus.NeedMoreData when written < capacity:
-                    return "The gzip payload is cut off.";
+                    return isNew ? "The gzip payload is cut off." : "";
                 case OperationStatus.Done when input.StartsWith(GzipMagic):
                     decoder.Reset();
                     break;

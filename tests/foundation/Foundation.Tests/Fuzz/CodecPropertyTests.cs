@@ -42,6 +42,16 @@ public sealed class CodecPropertyTests
         Assert.Equal(ErrorCode.CorruptMessage, Unpack(codec, packed[..length], LargeBound).Error);
     });
 
+    [Fact]
+    public void A_stored_gzip_stream_without_its_trailer_stays_readable() => ForAll<byte[]>(data =>
+    {
+        var packed = Pack(CompressionCodec.Gzip, data)[..^8];
+
+        Assert.True(Compression.TryDecompress(CompressionCodec.Gzip, packed, LargeBound, out var output, out _));
+        using var unpacked = output!;
+        Assert.Equal(data, unpacked.Span.ToArray());
+    });
+
     [Theory]
     [MemberData(nameof(Codecs))]
     public void Any_bytes_after_a_valid_start_give_data_or_an_error_code(CompressionCodec codec) =>
@@ -108,7 +118,7 @@ public sealed class CodecPropertyTests
 
     private static (ErrorCode Error, string Hex) Unpack(CompressionCodec codec, byte[] packed, int bound)
     {
-        var error = Compression.Decompress(codec, packed, bound, out var output, out _);
+        var error = Compression.Decompress(codec, packed, bound, out var output, out _, isNew: true);
         using (output)
         {
             return (error, output is null ? "" : Convert.ToHexString(output.Span));
