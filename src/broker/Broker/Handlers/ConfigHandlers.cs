@@ -52,7 +52,9 @@ public sealed class DescribeConfigsHandler(BrokerContext broker) : ApiHandler<De
         var requestsClientSetting = resource.ConfigurationKeys
             is [TopicForks.Setting or LogHistory.IdSetting or Schedules.TargetSetting or Standby.Setting];
         var operation = isTopic && requestsClientSetting ? Operation.Describe : Operation.DescribeConfigs;
-        var rejection = context.Check(operation, ConfigAccess.ResourceOf(resource.ResourceType, resource.ResourceName));
+        var rejection = Release05Reports.AsksForServices(resource)
+            ? ErrorCode.None
+            : context.Check(operation, ConfigAccess.ResourceOf(resource.ResourceType, resource.ResourceName));
         if (rejection != ErrorCode.None)
         {
             result.ErrorCode = rejection;

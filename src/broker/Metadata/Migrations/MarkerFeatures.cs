@@ -4,12 +4,20 @@ using Milena.Protocol;
 
 namespace Milena.Metadata.Migrations;
 
-/// <summary>The features in which 0.5.0 stores the levels of 0.3.0 and 0.4.0.</summary>
+/// <summary>The features by which 0.5.0 tells its brokers from those of 0.3.0 and 0.4.0.</summary>
 internal static class MarkerFeatures
 {
-    /// <summary>A controller refuses a broker that lacks a stored feature, so brokers still register these.</summary>
+    /// <summary>
+    /// Brokers still register these. Without the first two, which store levels, a controller of 0.5.0 may refuse them.
+    /// Without the others, it waits for Akka before it unfences them, and its followers poll more often.
+    /// </summary>
     public static IReadOnlyList<Feature> Registered { get; } =
-        [new("milena.mirrors", Min: 0, Max: 1), new("milena.key-index", Min: 0, Max: 1)];
+    [
+        new("milena.mirrors", Min: 0, Max: 1),
+        new("milena.key-index", Min: 0, Max: 1),
+        new("milena.own.shard", Min: 0, Max: 1),
+        new("milena.idle.fetches", Min: 0, Max: 1),
+    ];
 
     public static IEnumerable<IMessage> Remove(MetadataImage image) =>
         from marker in Registered

@@ -51,6 +51,11 @@ public static class Release05Reports
         };
     }
 
+    /// <summary>Whether a command of 0.5.0 asks for the services' addresses, which need no permission.</summary>
+    public static bool AsksForServices(DescribeConfigsRequest.DescribeConfigsResource resource) =>
+        resource is { ResourceType: BrokerResource, ConfigurationKeys: [var setting] }
+        && setting == FormatSetting(ReportKind.Services);
+
     /// <summary>Adds the report that a node or command of 0.5.0 has asked for, if any.</summary>
     /// <param name="respond">Authorizes the client, and writes the report.</param>
     public static async ValueTask AddSettingsAsync(
