@@ -12,6 +12,19 @@ public sealed class FileLayoutTests
 
     private static readonly Dictionary<string, object?> Partition = new() { ["fileName"] = "a.csv" };
 
+    [Theory]
+    [InlineData("id,name\n1,José\n")]
+    [InlineData("item,price\r\ntea,£5\r\ncake,£7\r\n")]
+    public async Task A_file_whose_code_page_is_in_doubt_is_rejected(string doubtful)
+    {
+        await using var source = FolderSource.OfCsv();
+        source.Write("a.csv", doubtful, Encoding.Latin1);
+        source.Write("b.csv", "id\n7\n");
+        await source.StartAsync();
+
+        Assert.Equal(["id=7"], Rows.Of(await source.ReadAsync(1)));
+    }
+
     [Fact]
     public async Task Appended_rows_do_not_change_the_separator()
     {

@@ -21,7 +21,6 @@ internal sealed class FileLayoutMigration(FileFormat format, ConfigValues config
 {
     private const long FirstVersion = 1;
     private const int HeadBytes = 1024;
-    private const int WesternCodePage = 1252;
 
     /// <summary>Adds to the layout of a partly read file what its offset lacks.</summary>
     /// <exception cref="ConnectException">The rest of the file may be read differently than its start.</exception>
@@ -88,7 +87,7 @@ internal sealed class FileLayoutMigration(FileFormat format, ConfigValues config
 
         if (guess.WebName.ToLowerInvariant() is "windows-1252" or "iso-8859-1" or "iso-8859-15")
         {
-            return CodePagesEncodingProvider.Instance.GetEncoding(WesternCodePage);
+            return CodePagesEncodingProvider.Instance.GetEncoding(Charsets.WesternCodePage);
         }
 
         throw new ConnectException(

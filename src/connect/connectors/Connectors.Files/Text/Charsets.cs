@@ -8,6 +8,8 @@ namespace Milena.Connectors.Files;
 /// <summary>Finds out in which character set a file is written, and reads it as UTF-8.</summary>
 internal static class Charsets
 {
+    public const int WesternCodePage = 1252;
+
     /// <summary>
     /// A sentinel, compared by reference, for UTF-8 with invalid bytes. Such a file is transcoded to replace those
     /// bytes, because the JSON reader accepts only valid UTF-8.
@@ -34,8 +36,7 @@ internal static class Charsets
         }
 
         var problem = $"Line {invalid.Line} is not in {Encodings.NameOf(encoding)}";
-        var mayBeCodePage = known is null && !invalid.IsDamage;
-        if (mayBeCodePage && Guess(invalid.Block) is { } guessed and not (UTF8Encoding or ASCIIEncoding))
+        if (known is null && !invalid.IsDamage && Guess(invalid.Block) is { } guessed && Fits(file, guessed, cancellation))
         {
             notices = [$"{problem}, so the file is read as {guessed.WebName}. That is a guess: {setting} decides."];
             return guessed;
@@ -110,5 +111,22 @@ internal static class Charsets
         };
     }
 
-    private static Encoding? Guess(byte[] sample) => CharsetDetector.DetectFromBytes(sample).Detected?.Encoding;
+    /// <returns>Null unless the detector is sure. It often takes a few Western letters for those of another page.</returns>
+    private static Encoding? Guess(byte[] sample)
+    {
+        var result = CharsetDetector.DetectFromBytes(sample);
+        if (result.Detected?.Encoding is not { } best || best is UTF8Encoding)
+        {
+            return null;
+        }
+
+        var western = result.Details.FirstOrDefault(other => other.Encoding?.CodePage == WesternCodePage)?.Encoding;
+        return western is null || western.GetString(sample) == best.GetString(sample) ? western ?? best : null;
+    }
+
+    private static bool Fits(OpenedFile file, Encoding encoding, CancellationToken cancellation)
+    {
+        using var content = OpenBytes(file, encoding);
+        return InvalidBytes.Find(content, encoding, cancellation) is null or { IsCutOff: true };
+    }
 }
