@@ -16,7 +16,7 @@ internal static class TextFile
 
             // UTF-16 without a byte order mark is often valid UTF-8, but with zeros, which no text has.
             var zero = text.IndexOf('\0');
-            return zero < 0 ? text.TrimStart('\uFEFF') : throw CreateError(text[..zero]);
+            return zero < 0 ? RemoveMarks(text) : throw CreateError(text[..zero]);
         }
         catch (DecoderFallbackException e)
         {
@@ -44,4 +44,8 @@ internal static class TextFile
 
     /// <inheritdoc cref="DecodePem"/>
     public static string ReadPem(string path) => DecodePem(File.ReadAllBytes(path));
+
+    /// <summary>Files that were joined have a byte order mark at the start of each.</summary>
+    private static string RemoveMarks(string text) =>
+        text.TrimStart('\uFEFF').Replace("\n\uFEFF", "\n", StringComparison.Ordinal);
 }

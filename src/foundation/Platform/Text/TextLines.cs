@@ -55,6 +55,7 @@ internal sealed class TextLines(Stream stream, Encoding? charset = null) : TextR
             throw new EncodingException(_lineNumber, Encodings.NameOf(encoding));
         }
 
-        return line;
+        // Files that were joined have a byte order mark at the start of each.
+        return line.TrimStart('\uFEFF');
     }
 }

@@ -20,6 +20,16 @@ public sealed class TextFileTests
         Assert.Equal("Zoë 東京", lines.ReadLine());
     }
 
+    [Fact]
+    public void Joined_files_lose_each_byte_order_mark()
+    {
+        var file = "\uFEFFa=1\n\uFEFFb=2"u8.ToArray();
+        using var lines = new TextLines(new MemoryStream(file));
+
+        Assert.Equal("a=1\nb=2", TextFile.Decode(file));
+        Assert.Equal(("a=1", "b=2"), (lines.ReadLine(), lines.ReadLine()));
+    }
+
     [Theory]
     [InlineData("610A 62FC 0A63", 2, "UTF-8")]
     [InlineData("EFBBBF 610A 0A C3", 3, "UTF-8")]
