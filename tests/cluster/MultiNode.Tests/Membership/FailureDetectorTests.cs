@@ -38,9 +38,12 @@ public sealed class FailureDetectorTests
                 "--node-id", $"{index}", "--cluster-listen", addresses[index], "--join", string.Join(',', addresses),
                 .. LongTimeoutSettings,
             ]))));
+
+        // With this minimum, no follower leaves the ISR only because this machine's disk is slow.
+        var minInSync = new CreateTopicsRequest.CreatableTopicConfig { Name = "min.insync.replicas", Value = "3" };
         var topic = new CreateTopicsRequest
         {
-            Topics = [new() { Name = Topic, NumPartitions = 6, ReplicationFactor = 3 }],
+            Topics = [new() { Name = Topic, NumPartitions = 6, ReplicationFactor = 3, Configs = [minInSync] }],
         };
         Until(
             () => Ask<CreateTopicsResponse>(first, ApiKey.CreateTopics, 7, topic).Topics[0].ErrorCode
