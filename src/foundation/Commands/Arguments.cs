@@ -25,10 +25,9 @@ public sealed class Arguments
         }
 
         // The parser skips a first word that is the command's name, so that word must not be the user's.
-        var names = options.SelectMany(option => option.Aliases.Append(option.Name)).ToList();
-        _parsed = command.Parse([command.Name, .. SplitEmptyValues(arguments, names)], Parsing);
+        _parsed = command.Parse([command.Name, .. CheckAttachedValues(arguments, options)], Parsing);
         Words = GetValues(_parsed.GetResult(words));
-        ThrowIfOptionIsUnknown(names);
+        ThrowIfOptionIsUnknown(options.SelectMany(ListNames));
         ThrowIfValueIsMissing();
     }
 
@@ -88,10 +87,45 @@ public sealed class Arguments
         _ => throw new CommandException($"One {what} is expected, not {Words.Count}: {string.Join(' ', Words)}"),
     };
 
-    /// <summary>After <c>--join=</c>, the parser would take the next argument as the value.</summary>
-    private static IEnumerable<string> SplitEmptyValues(IEnumerable<string> arguments, List<string> names) =>
-        arguments.SelectMany<string, string>(
-            argument => argument.EndsWith('=') && names.Contains(argument[..^1]) ? [argument[..^1], ""] : [argument]);
+    /// <summary>
+    /// Prepares arguments for the parser. It would take the argument after <c>--join=</c> as the value, and
+    /// <c>--yes=no</c> as the flag and a positional word.
+    /// </summary>
+    /// <exception cref="CommandException">A flag has a value that it does not take.</exception>
+    public static List<string> CheckAttachedValues(IReadOnlyList<string> arguments, IEnumerable<Option> options)
+    {
+        var beforeDoubleDash = arguments.TakeWhile(argument => argument != "--").ToList();
+        return [.. beforeDoubleDash.SelectMany(Prepare), .. arguments.Skip(beforeDoubleDash.Count)];
+
+        string[] Prepare(string argument)
+        {
+            if (argument.Split(['=', ':'], 2) is not [var name, var value]
+                || options.FirstOrDefault(option => ListNames(option).Contains(name)) is not { } option)
+            {
+                return [argument];
+            }
+
+            var takesValue = option.ValueType != typeof(bool)
+                || (option.Arity.MaximumNumberOfValues > 0 && bool.TryParse(value, out _));
+            if (!takesValue)
+            {
+                throw new CommandException($"The option {name} takes no value. Give it alone, or leave it out.");
+            }
+
+            return value.Length == 0 ? [name, ""] : [argument];
+        }
+    }
+
+    /// <summary>Finds an unknown option, which the parser has taken for a positional word.</summary>
+    /// <param name="words">The positional words, in their order.</param>
+    /// <returns>Its name; null if there is none.</returns>
+    public static string? FindUnknownOption(ParseResult parsed, IEnumerable<string> words)
+    {
+        var wordsAfterDoubleDash = parsed.Tokens.SkipWhile(token => token.Type != TokenType.DoubleDash).Skip(1);
+        return words.SkipLast(wordsAfterDoubleDash.Count()).FirstOrDefault(word => word is ['-', _, ..])?.Split('=')[0];
+    }
+
+    private static IEnumerable<string> ListNames(Option option) => option.Aliases.Append(option.Name);
 
     private static List<string> GetValues(SymbolResult? result) =>
         result is null ? [] : [.. result.Tokens.Select(token => token.Value)];
@@ -102,13 +136,10 @@ public sealed class Arguments
     private OptionResult? FindResult(string option) =>
         GivenOptions.FirstOrDefault(result => result.Option.Name == option);
 
-    /// <summary>The parser takes an unknown option for a positional word.</summary>
-    private void ThrowIfOptionIsUnknown(List<string> names)
+    private void ThrowIfOptionIsUnknown(IEnumerable<string> names)
     {
-        var wordsAfterDoubleDash = _parsed.Tokens.SkipWhile(token => token.Type != TokenType.DoubleDash).Skip(1);
-        if (Words.SkipLast(wordsAfterDoubleDash.Count()).FirstOrDefault(word => word is ['-', _, ..]) is { } unknown)
+        if (FindUnknownOption(_parsed, Words) is { } name)
         {
-            var name = unknown.Split('=')[0];
             throw new CommandException($"Unknown option '{name}'.{Hints.For(name, [.. names, "--help"])} {_advice}");
         }
     }

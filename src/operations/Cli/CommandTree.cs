@@ -200,14 +200,15 @@ public sealed class CommandTree(IReadOnlyList<ICommand> commands, ICommand? star
             throw new CommandException($"Unknown command '{first}'.{SuggestCommand(arguments)} Try: {Program} --help");
         }
 
-        var parsed = group?.Create().Parse(arguments, Arguments.Parsing);
-        if (parsed?.CommandResult.Command is ClusterCommand command)
+        var root = group?.Create();
+        if (root?.Parse(arguments, Arguments.Parsing).CommandResult.Command is ClusterCommand command)
         {
             if (wantsHelp)
             {
                 return PrintAndSucceed(terminal, HelpText.Of(command));
             }
 
+            var parsed = root.Parse(Arguments.CheckAttachedValues(arguments, command.Options), Arguments.Parsing);
             return await RunClusterCommandAsync(command, parsed, terminal).ConfigureAwait(false);
         }
 

@@ -44,14 +44,12 @@ internal static partial class HelpText
     /// <summary>The first mistake in what the user has typed, as a sentence; null where there is none.</summary>
     public static string? FirstErrorIn(ParseResult parsed)
     {
-        // The parser treats an unknown option as a positional argument, so search the arguments for a leading dash.
         var words = parsed.CommandResult.Children.OfType<ArgumentResult>()
-            .SelectMany(argument => argument.Tokens)
-            .Concat(parsed.UnmatchedTokens.Select(word => new Token(word, TokenType.Argument, null!)));
-        var hasDoubleDash = parsed.Tokens.Any(token => token.Type == TokenType.DoubleDash);
-        if (!hasDoubleDash && words.FirstOrDefault(word => word.Value is ['-', _, ..]) is { } unknownOption)
+            .SelectMany(argument => argument.Tokens, (_, token) => token.Value)
+            .Concat(parsed.UnmatchedTokens);
+        if (Arguments.FindUnknownOption(parsed, words) is { } name)
         {
-            return DescribeUnknownOption(unknownOption.Value.Split('=')[0], parsed.CommandResult.Command);
+            return DescribeUnknownOption(name, parsed.CommandResult.Command);
         }
 
         return parsed.Errors is [var error, ..] ? DescribeParseError(error) : null;

@@ -26,6 +26,9 @@ public sealed class UsageErrorTests
     [InlineData(
         "KEY=VALUE is expected, such as retention.ms=86400000, not 'retention.ms'.", "topic", "create", "a", "--set",
         "retention.ms")]
+    [InlineData("Unknown option '--dry-run'.", "topic", "delete", "--dry-run", "--yes", "--", "a")]
+    [InlineData("The option --yes takes no value.", "topic", "delete", "a", "--yes=no")]
+    [InlineData("--partitions cannot be ''.", "topic", "create", "a", "--partitions=", "3")]
     [InlineData("The file none.properties cannot be read: ", "topic", "list", "--config", "none.properties")]
     [InlineData("'http:' is no address of a broker, such as localhost:9092.", "topic", "list", "--server", "http:")]
     public async Task A_usage_error_is_one_line_with_a_hint(string message, params string[] arguments)

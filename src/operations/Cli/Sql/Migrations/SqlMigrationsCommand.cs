@@ -12,6 +12,8 @@ public sealed class SqlMigrationsCommand : ICommand
     private static readonly string[] Subcommands =
         ["new-project", "create", "initialize-metadata", "apply", "info", "validate", "destroy-metadata"];
 
+    private static readonly string[] ApplyOptions = ["--all", "--next", "--until", "--define", "--dry-run"];
+
     public string Name => "sql migrations";
 
     public string Summary => "change streams and tables version by version";
@@ -52,6 +54,11 @@ public sealed class SqlMigrationsCommand : ICommand
         {
             throw new CommandException(
                 $"'{Name} {word}' is no command.{Hints.For(word, Subcommands)} Try --help behind the command");
+        }
+
+        if (options.Words is [not "apply", ..] && Array.Find(ApplyOptions, options.Has) is { } misplaced)
+        {
+            throw new CommandException($"The option {misplaced} is only for '{Name} apply'.");
         }
 
         using var screen = new Screen(terminal, Console.IsOutputRedirected ? null : () => Console.WindowWidth);
