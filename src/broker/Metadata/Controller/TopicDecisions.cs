@@ -57,6 +57,13 @@ public static class CreateTopicsDecision
             return CreateRejection(topic.Name, ErrorCode.InvalidTopicException, nameError);
         }
 
+        // Some file systems ignore the case.
+        if (topic.Name.Equals(TopicNames.ClusterMetadata, StringComparison.OrdinalIgnoreCase))
+        {
+            return CreateRejection(
+                topic.Name, ErrorCode.InvalidTopicException, $"'{topic.Name}' is the name of the metadata log.");
+        }
+
         if (image.FindTopic(topic.Name) is not null)
         {
             return CreateRejection(topic.Name, ErrorCode.TopicAlreadyExists, $"Topic '{topic.Name}' already exists.");
@@ -250,6 +257,18 @@ public static class DeleteTopicsDecision
             if (topic is null)
             {
                 response.Responses.Add(Unknown(requested));
+                continue;
+            }
+
+            if (topic.Name == TopicNames.ClusterMetadata)
+            {
+                response.Responses.Add(new()
+                {
+                    Name = topic.Name,
+                    TopicId = topic.Id,
+                    ErrorCode = ErrorCode.InvalidTopicException,
+                    ErrorMessage = "This topic shares its folder with the metadata log, which would be deleted too.",
+                });
                 continue;
             }
 

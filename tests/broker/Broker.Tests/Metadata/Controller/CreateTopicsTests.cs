@@ -115,6 +115,26 @@ public sealed class CreateTopicsTests
         Assert.Equal(["a.b", "good"], ThreeBrokers.Apply([.. decision.Records]).TopicsByName.Keys.Order());
     }
 
+    [Theory]
+    [InlineData("__cluster_metadata")]
+    [InlineData("__Cluster_Metadata")]
+    public void No_topic_gets_the_folder_of_the_metadata_log(string name)
+    {
+        var decision = CreateTopicsDecision.Decide(ThreeBrokers, Request(Topic(name, 1, 1)), Decisions.Context());
+
+        Assert.Equal(ErrorCode.InvalidTopicException, Assert.Single(Response(decision).Topics).ErrorCode);
+        Assert.Empty(decision.Records);
+    }
+
+    [Fact]
+    public void A_stored_topic_with_that_folder_is_not_deleted()
+    {
+        var image = Images.Of(Images.Topic(TopicNames.ClusterMetadata, Images.Orders));
+        var request = new DeleteTopicsRequest { Topics = [new() { Name = TopicNames.ClusterMetadata }] };
+
+        Assert.Empty(DeleteTopicsDecision.Decide(image, request).Records);
+    }
+
     [Fact]
     public void The_partition_limit_applies_to_the_whole_request()
     {
