@@ -1,13 +1,13 @@
 record 1006 MirrorTopicProgress 0 flexible 0+
   SourceLeaderEpoch int32 0+ = -1                             # the topic's highest leader epoch at the source, -1 if unknown
   FirstPartitionCount int32 0+ = -1                           # its partitions before the source added some, -1 if it has not
-  RewindPoint GroupPosition 0+ null 0+ = null                 # for a repartition topic: a safe position of its application
+  RewindPoint GroupPosition 0+ null 0+ = null                 # for a repartition topic: a safe position of its application; null if none is saved
     SwitchedAtMs int64 0+ = -1                                # the topic's SwitchedAtMs when the position was saved
     Inputs []InputOffset 0+                                   # one entry a partition that the application reads
       Topic string 0+                                         # the topic
       Partition int32 0+                                      # the partition, from 0
       Offset int64 0+                                         # the next offset to read
-  SkippingGroup string 0+ null 0+ = null                      # for a repartition topic: the group that lacks results of purged records
+  SkippingGroup string 0+ null 0+ = null                      # for a repartition topic: the group that lacks results of purged records; null for none
   PausedQueries []string 0+                                   # the queries that write the topic, and are paused at the source
   CutoverId uuid 0+                                           # the last cutover, shared by the topics that are cut over together
   CutoverTimeoutMs int32 0+                                   # how long that cutover waits for the last records
@@ -22,7 +22,7 @@ record 1006 MirrorTopicProgress 0 flexible 0+
     UncheckedCount int32 0+                                   # how many deliveries could not be checked
   FailoverId uuid 0+                                          # the newest failover, zero once the topic follows again
   CompletedFailoverId uuid 0+                                 # the newest failover for which connectors and queries were started
-  FailoverReport []Remark 0+ null 0+ = null                   # on one of the topics: what that failover has started, and what not
+  FailoverReport []Remark 0+ null 0+ = null                   # on one of the topics: what that failover has started, and what not; null on the others
     Subject string 0+                                         # the connector or query
     Text string 0+                                            # what became of it
     IsWarning bool 0+                                         # whether an operator must act
