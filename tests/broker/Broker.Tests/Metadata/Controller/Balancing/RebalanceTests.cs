@@ -186,12 +186,11 @@ public sealed class RebalanceTests
     public void Finished_moves_leave_the_metadata_after_an_hour()
     {
         var cluster = BalancedCluster.Of(4).EnableBalancer();
-        var resources = cluster.Image.Configs.Count;
         cluster.RunUntilIdle();
-        Assert.Equal(resources + 1, cluster.Image.Configs.Count);
+        Assert.NotEmpty(cluster.Image.Bookkeeping.Moves);
         cluster.AdvanceTime(TimeSpan.FromHours(1));
         cluster.RunBalancer();
-        Assert.Equal(resources, cluster.Image.Configs.Count);
+        Assert.Empty(cluster.Image.Bookkeeping.Moves);
     }
 
     [Fact]
