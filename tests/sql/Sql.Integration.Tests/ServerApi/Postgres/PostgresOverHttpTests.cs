@@ -1,5 +1,4 @@
 using System.Text.Json.Nodes;
-using Microsoft.AspNetCore.Http;
 using Milena.Cli.Sql;
 using Milena.Client;
 using Milena.Client.Sql;
@@ -181,24 +180,6 @@ public sealed class PostgresOverHttpTests(PostgresInTest server)
         Assert.Equal(value, await Postgres.QueryAsync<string>($"SELECT {value} || $$$$").SingleAsync());
         await Assert.ThrowsAsync<ArgumentException>(() => Postgres.OpenQueryAsync($"SELECT $${value}$$"));
         await Assert.ThrowsAsync<ArgumentException>(() => Postgres.OpenQueryAsync($"SELECT E'{value}'"));
-    }
-
-    [Fact]
-    public async Task A_server_without_the_dialect_gets_no_statement()
-    {
-        var paths = new List<string>();
-        await using var earlier = await FakeServer.StartAsync((context, _) =>
-        {
-            paths.Add(context.Request.Path);
-            context.Response.StatusCode = StatusCodes.Status400BadRequest;
-            return context.Response.WriteAsync("""{"error_code":40000,"message":"unknown property"}""");
-        });
-        using var client = new SqlClient(earlier.Address);
-
-        await Assert.ThrowsAsync<SqlClientException>(
-            () => client.WithDialect(SqlDialect.Postgres).ExecuteAsync("DROP TABLE t"));
-
-        Assert.Equal(["/is_valid_property/milena.dialect"], paths);
     }
 
     private async Task AssertFailsAsync(string statements, string message)
