@@ -29,7 +29,8 @@ internal static class BookkeepingAsSettings
     public static IMessage? TryRead(ConfigRecord record, BookkeepingImage before)
     {
         var resource = new ConfigResource((ConfigResourceType)record.ResourceType, record.ResourceName);
-        var (name, value) = (record.Name, record.Value);
+        var name = record.Name;
+        var value = record.Value;
         return resource switch
         {
             _ when resource == NodeIds => new NodeIdRecord { DirectoryId = ParseUuid(name), NodeId = ParseNumber(value!) },

@@ -16,7 +16,12 @@ internal static class TextFile
 
             // UTF-16 without a byte order mark is often valid UTF-8, but with zeros, which no text has.
             var zero = text.IndexOf('\0');
-            return zero < 0 ? RemoveMarks(text) : throw CreateError(text[..zero]);
+            if (zero >= 0)
+            {
+                throw CreateError(text[..zero]);
+            }
+
+            return RemoveMarks(text);
         }
         catch (DecoderFallbackException e)
         {

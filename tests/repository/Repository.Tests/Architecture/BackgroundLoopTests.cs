@@ -21,7 +21,8 @@ public sealed class BackgroundLoopTests
         ["Coordinators: MarkerDelivery.SendQueuedBatchesAsync"] = "It hands each failure to the transactions that wait for it, and these try again.",
         ["Broker: ShareStateWriter.RunWriteLoopAsync"] = "It hands each failure to the consumers that wait for it, and ends its share partition.",
         ["Sql.Server: TableWriter.WriteBatchesAsync"] = "It hands each failure to the statements that wait for it.",
-        ["Akka.Persistence: DeletionMarkMigration.FindTraceOfSnapshotAsync"] = "It hands its failure to the recoveries that await it, and the next one searches again.",
+        ["Akka.Persistence: DeletionMarkMigration.FindTraceOfSnapshotAsync"] =
+            "It hands its failure to the recoveries that await it, and the next one searches again.",
     };
 
     [Fact]
